@@ -24,8 +24,11 @@
 //! [`ChunkedEvents`] returns the same events for messages larger than memory.
 
 mod chunked;
+mod feed;
 
 pub use chunked::{ChunkedEvents, EventOf, Next};
+#[cfg(not(test))] // only the relay needs it, which the unit tests leave out
+pub(crate) use feed::Feed;
 
 use crate::error::DecodeError;
 use crate::message::{CHUNKED, Decode, IN_PARTS, PartEnd, ReadEvent};

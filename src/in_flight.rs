@@ -161,12 +161,6 @@ impl<T> Response<T> {
         let unknown = DecodeError::new(DecodeErrorKind::UnsupportedVersion, 0);
         ResponseHeaderView::decode_prefix(frame, self.header_version.ok_or(unknown)?)
     }
-
-    /// Converts the context.
-    pub(crate) fn map<U>(self, convert: impl FnOnce(T) -> U) -> Response<U> {
-        let Response { request, version, header_version, context } = self;
-        Response { request, version, header_version, context: convert(context) }
-    }
 }
 
 /// Why a frame does not fit into the conversation.

@@ -1,9 +1,14 @@
-//! Relays a connection between a Kafka client and a broker in about 32 KiB of RAM. It reports the records that share groups acquire and
-//! acknowledge, and the committed offsets that clients fetch.
+//! Relays a connection between a Kafka client and a broker in about 32 KiB of RAM, and shows you what passes.
 //!
 //! A [`Relay`] streams messages of any size in both directions, with backpressure. It needs neither `std` nor a heap. It handles
 //! pipelined requests, `acks=0` and SASL, and keeps clients and brokers to the versions that this crate can read. It changes nothing
 //! else, except for the brokers' addresses, and it enforces no access policy.
+//!
+//! | to see | use |
+//! |---|---|
+//! | how many jobs each share group acquires, and how they end | [`Relay::count_jobs`] |
+//! | the acquired and the acknowledged ranges, their failures, and the committed offsets that clients fetch | an [`Observer`], with [`Relay::new`] |
+//! | any field, record or checksum | a [`Tap`], with [`Relay::with_taps`] |
 //!
 //! With the feature `embedded-io-async`, `Relay::run` does the I/O:
 //!
@@ -122,16 +127,17 @@
 //! With non-blocking sockets, call `next` on each half until it cannot go on:
 //!
 //! - At `Receive`, call `filled` only if bytes have arrived or the peer has closed its connection.
-//! - At `Send`, write what the socket takes, and hand back the rest with `unsent`. It waits in the relay, and no report comes twice.
+//! - At `Send`, write what the socket takes, and hand back the rest with `unsent`. It waits in the relay, and no tap sees it twice.
 //! - At `Wait`, turn to the other half.
 //!
 //! A slot of static memory keeps its halves for good, and [`reset`] prepares them for each connection. To name their types in a struct,
-//! pass a function pointer or a `&dyn Fn` as `advertise`, and implement [`Observer`] for a type of your own. The manual's
-//! `docs/relay-firmware.md` has such a loop on smoltcp.
+//! pass a function pointer or a `&dyn Fn` as `advertise`, and implement [`Observer`] or [`JobCounter`] for a type of your own. The
+//! manual's `docs/relay-firmware.md` has such a loop on smoltcp.
 
 mod addresses;
 mod error;
 mod incoming;
+mod jobs;
 mod last_send;
 mod memory;
 mod name;
@@ -142,10 +148,12 @@ mod requests_in_flight;
 mod responses;
 #[cfg(feature = "embedded-io-async")]
 mod run;
+mod tap;
 
 pub use error::{Peer, RelayError};
+pub use jobs::{AcknowledgementTap, ConfirmationTap, JobCounter, JobCounts, JobMemory};
 pub use memory::Memory;
-pub use observer::{ObservesRequests, RequestObserver};
+pub use observer::{RequestObserver, ResponseObserver};
 pub use report::{AcknowledgedRange, MissCause, Observer, Report};
 pub use requests::{RequestStep, Requests};
 pub use requests_in_flight::RequestsInFlight;
@@ -153,12 +161,14 @@ pub use responses::{ResponseStep, Responses};
 #[cfg(feature = "embedded-io-async")]
 #[cfg_attr(docsrs, doc(cfg(feature = "embedded-io-async")))]
 pub use run::RunError;
+pub use tap::{HiddenBody, MessageHead, Tap};
 
 use crate::rewrite::Address;
+use requests_in_flight::NUMBERS;
 
 /// Relays one connection. The [module](self) has examples.
 ///
-/// `A` is the closure `advertise`, and `O` is the [`Observer`] of responses. `R` is a [`RequestObserver`], or `()` for none.
+/// `A` is the closure `advertise`. `O` is the [`Tap`] of responses, and `R` is the tap of requests.
 pub struct Relay<'m, A, O, R = (), const IN_FLIGHT: usize = 256> {
     requests: Requests<'m, R>,
     responses: Responses<'m, A, O>,
@@ -166,7 +176,7 @@ pub struct Relay<'m, A, O, R = (), const IN_FLIGHT: usize = 256> {
     flushes: run::Flushes,
 }
 
-impl<'m, A, H, O, const IN_FLIGHT: usize> Relay<'m, A, O, (), IN_FLIGHT>
+impl<'m, A, H, O, const IN_FLIGHT: usize> Relay<'m, A, ResponseObserver<'m, O>, (), IN_FLIGHT>
 where
     A: FnMut(Address<'_>) -> Option<(H, u16)>,
     H: AsRef<str>,
@@ -197,65 +207,129 @@ where
         advertise: A,
         observer: O,
     ) -> Self {
-        let Memory { requests, responses, changed, observer: observer_memory } = memory;
-        Relay {
-            requests: Requests::new(requests),
-            responses: Responses::new(responses, changed, observer_memory, advertise, observer),
-            #[cfg(feature = "embedded-io-async")]
-            flushes: run::Flushes::BOTH,
-        }
+        const { assert!(OBSERVER >= 64, "an observer needs an OBSERVER of at least 64 bytes") };
+        let Memory { requests, responses, changed, observer: buffer } = memory;
+        let tap = ResponseObserver::new(buffer, observer);
+        Relay::of_halves(Requests::new(requests, ()), Responses::new(responses, changed, advertise, tap))
     }
+}
 
+impl<'m, A, O, const IN_FLIGHT: usize> Relay<'m, A, O, (), IN_FLIGHT> {
     /// Adds a second observer, which gets a [`Report::Acknowledged`] for each range that a share group member acknowledges. It is separate
     /// from the first one, because the halves may run in different threads.
     ///
-    /// `buffer` has to hold the header of a request, and then its group ID and member ID with 32 more bytes. So 512 bytes suit any usual
+    /// `buffer` has to hold a request's group ID and member ID with 32 more bytes. So 512 bytes suit any usual
     /// client, however much it acknowledges at once. If the buffer is too small, the observer gets [`Report::Missed`].
     ///
     /// If the observer is a closure, state the type of its argument:
     ///
     /// ```
     /// use kafka_view::relay::{Memory, Relay, Report};
-    /// use kafka_view::share::AcknowledgeType;
     ///
     /// let mut memory = Memory::new();
     /// let mut buffer = [0; 512];
-    /// let mut rejected = 0u64;
-    /// let count = |report: Report<'_>| {
-    ///     if let Report::Acknowledged { range, .. } = report
-    ///         && range.acknowledge_type == AcknowledgeType::REJECT
-    ///     {
-    ///         rejected = rejected.saturating_add(range.offset_count());
-    ///     }
-    /// };
+    /// let log = |report: Report<'_>| println!("{report:?}");
     /// # fn advertise(_: kafka_view::rewrite::Address<'_>) -> Option<(&'static str, u16)> { None }
-    /// let relay = Relay::new(&mut memory, advertise, |_| {}).observe_requests(&mut buffer, count);
+    /// let relay = Relay::new(&mut memory, advertise, |_| {}).observe_requests(&mut buffer, log);
     /// ```
     pub fn observe_requests<P: Observer>(
         self,
         buffer: &'m mut [u8],
         observer: P,
     ) -> Relay<'m, A, O, RequestObserver<'m, P>, IN_FLIGHT> {
-        Relay {
-            requests: self.requests.with_observer(RequestObserver::new(buffer, observer)),
-            responses: self.responses,
-            #[cfg(feature = "embedded-io-async")]
-            flushes: self.flushes,
-        }
+        self.map_taps(|()| RequestObserver::new(buffer, observer), |tap| tap)
     }
 }
 
 impl<'m, A, O, R, const IN_FLIGHT: usize> Relay<'m, A, O, R, IN_FLIGHT> {
+    /// Same as [`new`](Self::new), but takes a [`Tap`] for each direction, or `()` for none. Taps bring their own buffers, so the
+    /// memory's `OBSERVER` can be 0.
+    pub fn with_taps<H: AsRef<str>, const REQUESTS: usize, const RESPONSES: usize, const OBSERVER: usize>(
+        memory: &'m mut Memory<REQUESTS, RESPONSES, OBSERVER, IN_FLIGHT>,
+        advertise: A,
+        request_tap: R,
+        response_tap: O,
+    ) -> Self
+    where
+        A: FnMut(Address<'_>) -> Option<(H, u16)>,
+        O: Tap,
+        R: Tap,
+    {
+        let requests = Requests::new(&mut memory.requests, request_tap);
+        let responses = Responses::new(&mut memory.responses, &mut memory.changed, advertise, response_tap);
+        Self::of_halves(requests, responses)
+    }
+
+    /// Counts the jobs that share groups acquire, and how they end. It adds a tap to each direction.
+    ///
+    /// An acknowledgement is [in doubt](JobCounts::in_doubt) until the response to its own request confirms it. So a commit that is lost
+    /// with its connection, and is then repeated, is confirmed only once. All relays can share one counter:
+    ///
+    /// ```
+    /// use kafka_view::Str;
+    /// use kafka_view::relay::{JobCounts, JobMemory, Memory, Relay};
+    /// use std::collections::BTreeMap;
+    /// use std::sync::Mutex;
+    ///
+    /// static JOBS: Mutex<BTreeMap<String, JobCounts>> = Mutex::new(BTreeMap::new());
+    ///
+    /// fn count(group_id: Option<Str<'_>>, counts: JobCounts) {
+    ///     let group = group_id.unwrap_or_default().to_string();
+    ///     *JOBS.lock().unwrap().entry(group).or_default() += counts;
+    /// }
+    ///
+    /// let mut memory = Memory::new();
+    /// let mut job_memory = JobMemory::new();
+    /// # fn advertise(_: kafka_view::rewrite::Address<'_>) -> Option<(&'static str, u16)> { None }
+    /// let relay = Relay::with_taps(&mut memory, advertise, (), ()).count_jobs(&mut job_memory, &count);
+    /// ```
+    ///
+    /// Clients choose the group IDs, so limit their number if you do not trust all clients. With an `IN_FLIGHT` above 32,768, this does
+    /// not compile.
+    #[expect(clippy::type_complexity, reason = "users need this type to name the halves")]
+    pub fn count_jobs<C: JobCounter, const BUFFER: usize, const PENDING: usize>(
+        self,
+        memory: &'m mut JobMemory<BUFFER, PENDING>,
+        counter: &'m C,
+    ) -> Relay<'m, A, (O, ConfirmationTap<'m, C>), (R, AcknowledgementTap<'m, C>), IN_FLIGHT> {
+        const { assert!(IN_FLIGHT <= NUMBERS as usize, "counting jobs allows an IN_FLIGHT of at most 32,768") };
+        let (acknowledgements, confirmations) = memory.taps(counter);
+        self.map_taps(|tap| (tap, acknowledgements), |tap| (tap, confirmations))
+    }
+
+    const fn of_halves(requests: Requests<'m, R>, responses: Responses<'m, A, O>) -> Self {
+        Relay {
+            requests,
+            responses,
+            #[cfg(feature = "embedded-io-async")]
+            flushes: run::Flushes::BOTH,
+        }
+    }
+
+    fn map_taps<NewR, NewO>(
+        self,
+        of_requests: impl FnOnce(R) -> NewR,
+        of_responses: impl FnOnce(O) -> NewO,
+    ) -> Relay<'m, A, NewO, NewR, IN_FLIGHT> {
+        Relay {
+            requests: self.requests.map_tap(of_requests),
+            responses: self.responses.map_tap(of_responses),
+            #[cfg(feature = "embedded-io-async")]
+            flushes: self.flushes,
+        }
+    }
+
     /// Returns the two halves, and the table that they share, for programs that [do the I/O themselves](self#do-the-io-yourself).
     pub fn split(self) -> (Requests<'m, R>, Responses<'m, A, O>, RequestsInFlight<IN_FLIGHT>) {
         (self.requests, self.responses, RequestsInFlight::new())
     }
 }
 
-/// Prepares the three parts from [`Relay::split`] for a new connection. They keep their memory and their observers.
+/// Prepares the three parts from [`Relay::split`] for a new connection. They keep their memory and their taps.
 ///
-/// You can call it at any time, also after an error. It drops whatever the old connection has left in the buffers.
-pub fn reset<R: ObservesRequests, A, O, const IN_FLIGHT: usize>(
+/// You can call it at any time, also after an error. It drops whatever the old connection has left in the buffers, and forgets its
+/// unanswered requests. Their acknowledgements stay [in doubt](JobCounts::in_doubt).
+pub fn reset<R: Tap, A, O: Tap, const IN_FLIGHT: usize>(
     requests: &mut Requests<'_, R>,
     responses: &mut Responses<'_, A, O>,
     in_flight: &mut RequestsInFlight<IN_FLIGHT>,

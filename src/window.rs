@@ -100,20 +100,9 @@ impl<'w> Window<'w> {
         memory.get(self.start..self.end).unwrap_or_default()
     }
 
-    /// The unread bytes as [`Input`] whose next byte has position `at`, and which ends at position `end`.
-    ///
-    /// Also returns the start of the unread bytes, so that the caller can release bytes while results still borrow from them.
     #[inline]
-    pub(crate) fn input(&mut self, at: usize, end: usize) -> (Input<'_>, &mut usize) {
-        let capacity = self.memory.len();
-        let (unread, start) = self.unread_and_start();
-        (Input::in_window(unread, at, end, capacity), start)
-    }
-
-    /// Same as [`input`](Self::input), but returns all unread bytes.
-    #[inline]
-    pub(crate) fn unread_and_start(&mut self) -> (&[u8], &mut usize) {
-        (self.memory.get(self.start..self.end).unwrap_or_default(), &mut self.start)
+    pub(crate) const fn is_empty(&self) -> bool {
+        self.start == self.end
     }
 
     /// Moves the unread bytes, and at least the last `history` bytes, to the front. Returns the number of dropped bytes.
@@ -131,6 +120,36 @@ impl<'w> Window<'w> {
     pub(crate) fn tail(&mut self, history: usize) -> (&mut [u8], usize) {
         let history = history.min(self.end);
         (self.memory.get_mut(self.end - history..).unwrap_or_default(), history)
+    }
+}
+
+/// The received bytes that a reader in chunks has not read yet.
+pub(crate) trait Received {
+    /// The maximum number of bytes that can be unread at once.
+    fn capacity(&self) -> usize;
+
+    /// The unread bytes, and their start. The caller adds to the start to release bytes while results still borrow from them.
+    fn unread_and_start(&mut self) -> (&[u8], &mut usize);
+
+    /// Same as [`unread_and_start`](Self::unread_and_start), but as [`Input`] whose next byte has position `at`, and which ends at
+    /// position `end`.
+    #[inline]
+    fn input(&mut self, at: usize, end: usize) -> (Input<'_>, &mut usize) {
+        let capacity = self.capacity();
+        let (unread, start) = self.unread_and_start();
+        (Input::in_window(unread, at, end, capacity), start)
+    }
+}
+
+impl Received for Window<'_> {
+    #[inline]
+    fn capacity(&self) -> usize {
+        self.memory.len()
+    }
+
+    #[inline]
+    fn unread_and_start(&mut self) -> (&[u8], &mut usize) {
+        (self.memory.get(self.start..self.end).unwrap_or_default(), &mut self.start)
     }
 }
 

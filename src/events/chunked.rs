@@ -2,6 +2,7 @@
 
 #![expect(clippy::arithmetic_side_effects, reason = "positions stay inside the body")]
 
+use super::feed::Feed;
 use super::{OpenStruct, OpenStructs};
 use crate::compression::Decompressor;
 use crate::error::{DecodeError, DecodeErrorKind as Kind, FieldId};
@@ -10,7 +11,7 @@ use crate::read_error::ReadError;
 use crate::records::{BatchEvent, ChunkedRecords};
 use crate::schema::{FieldType, Schema};
 use crate::show::{ByteCount, debug_fields};
-use crate::window::{self, Input, Window};
+use crate::window::{self, Input, Received, Window};
 use crate::wire::{Reader, SMALL};
 use core::fmt;
 use core::marker::PhantomData;
@@ -352,7 +353,7 @@ impl<M: WithLifetime> ChunkedEvents<M> {
     #[cfg_attr(kafka_view_small, inline(never))]
     pub(crate) fn next_part_in<'x, const MODE: u8>(
         &mut self,
-        window: &'x mut Window<'_>,
+        window: &'x mut impl Received,
     ) -> Result<(Next<'x, EventOf<'x, M>>, usize), ReadError> {
         let (mut input, unread) = window.input(self.at, self.end);
         if !find_part(&mut self.place, &input, self.allows_trailing_bytes)? {
@@ -406,11 +407,68 @@ impl<M: WithLifetime> ChunkedEvents<M> {
         self.advance(window, Some(decompressor))
     }
 
+    /// Reads the next piece of a body that is already in memory, as a [`Tap`](crate::relay::Tap) gets it. Calls `on_next` with this
+    /// reader and each event that the piece completes, but never with [`More`](Next::More).
+    ///
+    /// The events are the same as with [`next`](Self::next), wherever the pieces end, so the window needs the same size. But they borrow
+    /// from the piece where possible, and only an item that spans two pieces is copied into the window.
+    ///
+    /// After [`End`](Next::End) or an error, it ignores the remaining bytes and pieces. So empty the window before the next message.
+    ///
+    /// # Errors
+    /// Same as [`next`](Self::next). Errors in a batch go to `on_next` as [`Next::Records`].
+    #[inline]
+    pub fn feed(
+        &mut self,
+        piece: &[u8],
+        window: &mut Window<'_>,
+        on_next: impl for<'x> FnMut(&mut Self, Next<'x, EventOf<'x, M>>),
+    ) -> Result<(), ReadError> {
+        self.read_piece(piece, window, None, on_next).inspect_err(|_| self.place.end())
+    }
+
+    /// Same as [`feed`](Self::feed), but reads the records of compressed batches as [`next_with`](Self::next_with) does.
+    ///
+    /// # Errors
+    /// Same as [`feed`](Self::feed).
+    #[inline]
+    pub fn feed_with(
+        &mut self,
+        piece: &[u8],
+        window: &mut Window<'_>,
+        decompressor: &mut Decompressor<'_>,
+        on_next: impl for<'x> FnMut(&mut Self, Next<'x, EventOf<'x, M>>),
+    ) -> Result<(), ReadError> {
+        self.read_piece(piece, window, Some(decompressor), on_next).inspect_err(|_| self.place.end())
+    }
+
+    #[inline(always)]
+    fn read_piece(
+        &mut self,
+        piece: &[u8],
+        window: &mut Window<'_>,
+        mut decompressor: Option<&mut Decompressor<'_>>,
+        mut on_next: impl for<'x> FnMut(&mut Self, Next<'x, EventOf<'x, M>>),
+    ) -> Result<(), ReadError> {
+        let mut feed = Feed::new(piece, window);
+        while !self.place.has_ended() {
+            match self.advance(&mut feed, decompressor.as_deref_mut())? {
+                Next::More => {
+                    if !feed.advance()? {
+                        break;
+                    }
+                }
+                next => on_next(self, next),
+            }
+        }
+        Ok(())
+    }
+
     /// Most events are records. They take a path that is inlined into the caller's loop, so that they are not copied.
     #[inline(always)]
     fn advance<'x>(
         &mut self,
-        window: &'x mut Window<'_>,
+        window: &'x mut impl Received,
         decompressor: Option<&'x mut Decompressor<'_>>,
     ) -> Result<Next<'x, EventOf<'x, M>>, ReadError> {
         let capacity = window.capacity();

@@ -12,7 +12,7 @@ use crate::codec::Codec;
 use crate::compression::Decompressor;
 use crate::error::{DecodeError, DecodeErrorKind as Kind};
 use crate::read_error::ReadError;
-use crate::window::{Halt, Window};
+use crate::window::{Halt, Received, Window};
 use crate::wire::SMALL;
 
 /// Reads the payload of one batch from a [`Window`] as bytes, and computes its checksum.

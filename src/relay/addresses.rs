@@ -53,10 +53,12 @@ pub(super) enum AddressRewrite {
 }
 
 impl AddressRewrite {
-    /// Starts on a response whose frame begins with these bytes.
-    pub(super) fn new(api_key: ApiKey, version: i16, start: &[u8]) -> Result<Self, DecodeError> {
+    /// Starts on a response whose frame begins with these bytes. Also returns the length of its body.
+    pub(super) fn new(api_key: ApiKey, version: i16, start: &[u8]) -> Result<(Self, usize), DecodeError> {
         let schema = WITH_ADDRESSES.iter().flatten().find(|schema| schema.api_key == Some(api_key));
-        ChunkedRewrite::response_with_schema(schema.copied(), api_key, version, start).map(Self::Exact)
+        let rewrite = ChunkedRewrite::response_with_schema(schema.copied(), api_key, version, start)?;
+        let body_len = rewrite.body_len();
+        Ok((Self::Exact(rewrite), body_len))
     }
 
     /// The number of bytes of the original frame that have not left the window.
@@ -74,7 +76,7 @@ impl AddressRewrite {
         changed: &mut [u8],
         edit: &mut dyn FnMut(&mut Field<'_, '_>),
     ) -> Result<Progress, RewriteError> {
-        // A piece either starts here, or is what the window has just released.
+        // The rewriters return bytes from the start of `changed` or from the window. Only the address tells which.
         let changed_start = changed.as_ptr();
         loop {
             let window = &mut broker.window;

@@ -3,17 +3,18 @@
 /// The buffers of one connection, and the number of its requests that may be in flight. With the defaults and one observer, a relay takes
 /// less than 32 KiB of RAM on a microcontroller, including its state and its stack.
 ///
-/// No buffer limits the size of a message. Only these parts have to fit:
+/// A message may be larger than any buffer. Only these parts have to fit:
 ///
 /// | buffer | bytes by default | has to hold | otherwise |
 /// |---|--:|---|---|
 /// | `REQUESTS` | 3,072 | the header and the transactional ID of a Produce request | [`RequestBufferTooSmall`](super::RelayError::RequestBufferTooSmall) |
-/// | `RESPONSES`, which exists twice | 8,192 | an ApiVersions response, for which 1,024 bytes are enough; the addresses of new leaders | [`ResponseBufferTooSmall`](super::RelayError::ResponseBufferTooSmall) |
+/// | `RESPONSES`, which exists twice | 8,192 | an ApiVersions response, which has 880 bytes in Kafka 4.4, but can exceed 1,024 with other brokers; the addresses of new leaders | [`ResponseBufferTooSmall`](super::RelayError::ResponseBufferTooSmall) |
 /// | `OBSERVER` | 4,160 | a partition with its error messages, or with its committed offset's metadata of 4,096 bytes | [`Report::Missed`](super::Report::Missed) |
 ///
-/// A request's group ID has to fit into `REQUESTS` with the header, or [the reports lack it](super::Observer#groups).
+/// A request's group ID has to fit into `REQUESTS` with the header, or [taps lack it](super::MessageHead#groups). Only
+/// [`Relay::new`](super::Relay::new) and `with_observer` use `OBSERVER`, so make it 0 for [`with_taps`](super::Relay::with_taps).
 ///
-/// `IN_FLIGHT` requests may wait for their responses, and each takes 9 bytes in the [`RequestsInFlight`](super::RequestsInFlight).
+/// `IN_FLIGHT` requests may wait for their responses, and each takes 10 bytes in the [`RequestsInFlight`](super::RequestsInFlight).
 /// librdkafka sends one request for each partition without waiting, so a lower number slows it down if the broker is distant.
 ///
 /// An address takes about 16 bytes plus its host, so the default has room for about 140 brokers with hosts of 40 bytes. Any longer list,
@@ -26,7 +27,7 @@
 /// ```
 /// use kafka_view::relay::Memory;
 ///
-/// let for_a_device = Memory::<256, 1024, 256, 16>::with_sizes();
+/// let for_a_device = Memory::<256, 2048, 256, 16>::with_sizes();
 /// let with_fewer_system_calls = Memory::<65_536, 65_536>::with_sizes();
 /// ```
 pub struct Memory<
@@ -59,10 +60,10 @@ impl Default for Memory {
 impl<const REQUESTS: usize, const RESPONSES: usize, const OBSERVER: usize, const IN_FLIGHT: usize>
     Memory<REQUESTS, RESPONSES, OBSERVER, IN_FLIGHT>
 {
-    /// Creates buffers of the sizes in the type. A buffer below 64 bytes does not compile.
+    /// Creates buffers of the sizes in the type. `REQUESTS` or `RESPONSES` below 64 bytes does not compile.
     #[must_use]
     pub const fn with_sizes() -> Self {
-        const { assert!(REQUESTS >= 64 && RESPONSES >= 64 && OBSERVER >= 64, "each buffer needs at least 64 bytes") };
+        const { assert!(REQUESTS >= 64 && RESPONSES >= 64, "REQUESTS and RESPONSES need at least 64 bytes") };
         Memory { requests: [0; REQUESTS], responses: [0; RESPONSES], changed: [0; RESPONSES], observer: [0; OBSERVER] }
     }
 }

@@ -3,7 +3,7 @@
 use crate::Str;
 
 /// The most bytes of a name that the relay remembers. Kafka limits topic names to 249.
-const MAX_LEN: usize = 255;
+pub(super) const MAX_LEN: usize = 255;
 
 /// A copy of a group ID or a topic name.
 #[derive(Default)]
@@ -22,7 +22,23 @@ impl Name {
         self.0.extend_from_slice(name.as_bytes()).is_ok()
     }
 
+    /// Replaces a copy. A name that is too long becomes `None`.
+    pub(super) fn remember(copy: &mut Option<Name>, name: Option<Str<'_>>) {
+        if !name.is_some_and(|name| copy.insert(Name::EMPTY).set(name)) {
+            *copy = None;
+        }
+    }
+
     pub(super) fn as_str(&self) -> Str<'_> {
         self.0.as_slice().into()
+    }
+}
+
+/// Takes the first `MAX_LEN` bytes.
+impl FromIterator<u8> for Name {
+    fn from_iter<I: IntoIterator<Item = u8>>(bytes: I) -> Self {
+        let mut name = Name::EMPTY;
+        _ = bytes.into_iter().try_for_each(|byte| name.0.push(byte));
+        name
     }
 }

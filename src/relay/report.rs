@@ -1,5 +1,6 @@
 //! What a relay tells its observer.
 
+use super::tap::HiddenBody;
 use crate::messages::offset_fetch::CommittedOffset;
 use crate::messages::share_fetch::{AcknowledgeType, AcquiredRecordsView};
 use crate::{ApiKey, DecodeError, ErrorCode, Str, Uuid};
@@ -18,22 +19,22 @@ use crate::{ApiKey, DecodeError, ErrorCode, Str, Uuid};
 ///     }
 /// }
 /// ```
-///
-/// # Groups
-///
-/// The responses to ShareFetch, ShareAcknowledge, and OffsetFetch up to version 7 do not name their group. So the relay remembers the
-/// group ID of these requests, but only one at a time. Such a request for another group [waits](super::RequestStep::Wait), before its
-/// first byte is sent, until the earlier ones are answered. A client that asks for the offsets of many groups at once in those
-/// versions, as librdkafka 2.3 does, therefore needs a round trip for each group. Observing delays traffic in no other way, and never changes it.
-///
-/// The relay cannot remember an ID that is null, exceeds 255 bytes, or does not fit into the buffer `REQUESTS` together with the
-/// request's header. Such a request never waits for another group. Its share reports come with the group `None`, and the response to
-/// such an OffsetFetch is [`Missed`](Report::Missed).
 pub trait Observer {
     /// Receives a report before the end of its message is sent. The message waits meanwhile, so this should not block.
     ///
-    /// `group_id` is also `None` for the reports of Metadata, and for a `Missed` OffsetFetch.
+    /// `group_id` is `None` if the relay could not remember the [group](super::MessageHead#groups). It is also `None` for the reports of
+    /// Metadata, and for a `Missed` OffsetFetch.
     fn observe(&mut self, group_id: Option<Str<'_>>, report: Report<'_>);
+
+    /// Whether this observer wants the reports of an API. By default, it wants all. A program links only the readers that it wants.
+    #[must_use]
+    #[inline]
+    fn wants(_api_key: ApiKey) -> bool
+    where
+        Self: Sized,
+    {
+        true
+    }
 }
 
 impl<F: FnMut(Report<'_>)> Observer for F {
@@ -62,7 +63,8 @@ pub enum Report<'a> {
     },
     /// A ShareFetch or ShareAcknowledge request acknowledges a range of offsets.
     ///
-    /// The broker has not seen the request yet. It may still refuse the acknowledgement, which is reported as
+    /// The broker has not seen the request yet, and never does if the connection breaks. So count jobs with
+    /// [`count_jobs`](super::Relay::count_jobs), and not with this report. The broker may also refuse the acknowledgement, which is reported as
     /// [`AcknowledgementFailed`](Self::AcknowledgementFailed), [`ShareFetchFailed`](Self::ShareFetchFailed) or
     /// [`ShareAcknowledgeFailed`](Self::ShareAcknowledgeFailed). Kafka ignores offsets that the group has already passed, without
     /// an error, so a slow member's records can be reported twice.
@@ -171,9 +173,12 @@ pub enum MissCause {
         /// The size of the buffer in bytes.
         size: usize,
     },
-    /// A group ID or a topic name in an OffsetFetch request or response has more than 255 bytes, or the request's header and group ID
-    /// do not fit into the buffer `REQUESTS`.
+    /// A group ID or a topic name in an OffsetFetch response has more than 255 bytes.
     NameTooLong,
-    /// The message is invalid. The offset counts from the start of its body, or of its frame if the header is invalid.
+    /// The message is invalid. The offset counts from the start of its body.
     Invalid(DecodeError),
+    /// The relay could not remember the [group](super::MessageHead#groups) of an OffsetFetch request, and the response does not name it.
+    UnknownGroup,
+    /// The relay could not show the body.
+    Hidden(HiddenBody),
 }

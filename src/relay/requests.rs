@@ -1,17 +1,18 @@
 //! The direction from the client to the broker.
 
-#![expect(clippy::arithmetic_side_effects, reason = "the masked start is a part of its frame")]
+#![expect(clippy::arithmetic_side_effects, reason = "the header and the masked start are parts of their frame")]
 
 use super::error::{Peer, RelayError};
 use super::incoming::{Incoming, Progress};
 use super::last_send::LastSend;
-use super::observer::ObservesRequests;
 use super::requests_in_flight::{RequestsInFlight, group_of};
+use super::tap::{HiddenBody, MessageHead, Tap, show_body};
 use crate::ApiKey;
 use crate::frame::PREFIX;
-use crate::in_flight::{Sent, gets_response};
-use crate::messages::header::{RequestHeaderView, RequestPreamble};
+use crate::in_flight::{CorrelationError, Sent, gets_response};
+use crate::messages::header::{RequestHeaderView, RequestPreamble, skip_request_header};
 use crate::rewrite::mask_api_versions;
+use crate::schema::MessageKind;
 use core::ops::DerefMut;
 
 /// The start of a ClientHello in every version of TLS. As the length of a frame, it would mean over 350 MiB.
@@ -19,13 +20,13 @@ const TLS_HANDSHAKE: [u8; 2] = [0x16, 3];
 
 /// The half of a [`Relay`](super::Relay) that forwards requests from the client to the broker. It does no I/O itself.
 ///
-/// `R` is a [`RequestObserver`](super::RequestObserver), or `()` for none.
+/// `R` is its [`Tap`].
 pub struct Requests<'m, R = ()> {
     client: Incoming<'m>,
     state: State,
     /// The bytes that replace the start of an ApiVersions request in an unknown version.
     masked_start: [u8; 8],
-    observer: R,
+    tap: R,
 }
 
 #[derive(Clone, Copy)]
@@ -34,10 +35,8 @@ enum State {
     BetweenFrames,
     /// The masked start comes next, and then `left` unchanged bytes.
     Masking { left: usize },
-    /// The request has `left` more bytes.
-    Passing { left: usize },
-    /// A SASL token has `left` more bytes.
-    Token { left: usize },
+    /// The frame has `left` more bytes. The tap gets its last `body_len` bytes, unless the body is hidden or the frame is a SASL token.
+    Passing { left: usize, body_len: Option<usize> },
 }
 
 /// What to do next for [`Requests`].
@@ -50,31 +49,31 @@ pub enum RequestStep<'r> {
     Send(&'r [u8]),
     /// A request has ended. Flush the connection to the broker.
     Flush,
-    /// The next request has to wait for a response, because too many requests are in flight, or [one for another
-    /// group](super::Observer#groups). Call `next` again once the other half has returned [`Flush`](super::ResponseStep::Flush), and
-    /// stop if that half ends.
+    /// The next request has to wait for a response, because too many requests are in flight. Call `next` again once the other half has
+    /// returned [`Flush`](super::ResponseStep::Flush), and stop if that half ends.
     Wait,
     /// The client has closed its connection, and all of its requests were sent. Shut down writing to the broker, and let the other half
     /// forward the remaining responses. Closing the broker's socket at once could lose requests.
     Closed,
 }
 
-impl<'m> Requests<'m> {
-    pub(super) const fn new(memory: &'m mut [u8]) -> Self {
+impl<'m, R> Requests<'m, R> {
+    pub(super) const fn new(memory: &'m mut [u8], tap: R) -> Self {
         let client = Incoming::new(Peer::Client, memory);
-        Requests { client, state: State::BetweenFrames, masked_start: [0; 8], observer: () }
+        Requests { client, state: State::BetweenFrames, masked_start: [0; 8], tap }
     }
 
-    pub(super) const fn with_observer<R>(self, observer: R) -> Requests<'m, R> {
-        let Requests { client, state, masked_start, observer: () } = self;
-        Requests { client, state, masked_start, observer }
+    pub(super) fn map_tap<T>(self, map: impl FnOnce(R) -> T) -> Requests<'m, T> {
+        let Requests { client, state, masked_start, tap } = self;
+        Requests { client, state, masked_start, tap: map(tap) }
     }
 }
 
-impl<R: ObservesRequests> Requests<'_, R> {
+impl<R: Tap> Requests<'_, R> {
     pub(super) fn reset(&mut self) {
         self.client.reset();
         self.state = State::BetweenFrames;
+        self.tap.reset();
     }
 
     /// Returns the next step. At the start of a request, it calls `lock` to get at the shared table.
@@ -86,7 +85,7 @@ impl<R: ObservesRequests> Requests<'_, R> {
         G: DerefMut<Target = RequestsInFlight<IN_FLIGHT>>,
     {
         if self.can_begin()? {
-            self.begin(&mut lock())?;
+            self.begin(lock)?;
         }
         self.step()
     }
@@ -123,37 +122,44 @@ impl<R: ObservesRequests> Requests<'_, R> {
     }
 
     /// Enters the next frame into the table. Returns `false` if the frame has to wait.
-    pub(super) fn begin<const IN_FLIGHT: usize>(
-        &mut self,
-        in_flight: &mut RequestsInFlight<IN_FLIGHT>,
-    ) -> Result<bool, RelayError> {
+    pub(super) fn begin<G, const IN_FLIGHT: usize>(&mut self, lock: impl FnOnce() -> G) -> Result<bool, RelayError>
+    where
+        G: DerefMut<Target = RequestsInFlight<IN_FLIGHT>>,
+    {
         let Some(start) = self.client.frame_start()? else { return Ok(false) };
-        let group_id = group_of(start.content);
-        let request = match in_flight.request(start.content, group_id) {
-            Ok(Some(Sent::Request(request) | Sent::OneWay(request))) => request,
-            Ok(Some(Sent::Token)) => {
-                self.state = State::Token { left: start.size };
+        let body = body_of(start.content);
+        let group_id = body.ok().and_then(|(request, body)| group_of(request, body));
+        // The lock ends with this statement, before the tap runs.
+        let entered = lock().request(start.content, group_id);
+        let (request, number) = match entered {
+            Ok((Sent::Request(request) | Sent::OneWay(request), number)) => (request, number),
+            Ok((Sent::Token, _)) => {
+                self.state = State::Passing { left: start.size, body_len: None };
                 return Ok(true);
             }
-            Ok(None) => return Ok(false),
+            Err(CorrelationError::Full) => return Ok(false),
             Err(error) => return Err(RelayError::Correlation(Peer::Client, error)),
         };
+        let RequestPreamble { api_key, api_version: version, correlation_id } = request;
         if !is_supported(request) {
-            return Err(RelayError::UnsupportedRequest { api_key: request.api_key, version: request.api_version });
+            return Err(RelayError::UnsupportedRequest { api_key, version });
         }
+        let missing = start.size - PREFIX - start.content.len();
         // Without its `acks`, a Produce request may not get the response that the table awaits.
         if gets_response(start.content).is_none() {
-            let is_cut = PREFIX + start.content.len() < start.size;
+            let is_cut = missing > 0;
             let size = self.client.window.capacity();
             return Err(if is_cut { RelayError::RequestBufferTooSmall { size } } else { RelayError::InvalidRequest });
         }
-        self.observer.begin(request, group_id);
+        let body_len = body.map(|(_, received)| received.len() + missing);
+        let kind = MessageKind::Request;
+        self.tap.begin(&MessageHead { kind, api_key, version, correlation_id, group_id, body_len, number });
         self.state = match mask_api_versions(self.client.window.unread()) {
             Some(masked_start) => {
                 self.masked_start = masked_start;
                 State::Masking { left: start.size - masked_start.len() }
             }
-            None => State::Passing { left: start.size },
+            None => State::Passing { left: start.size, body_len: body_len.ok() },
         };
         Ok(true)
     }
@@ -181,21 +187,32 @@ impl<R: ObservesRequests> Requests<'_, R> {
         match &mut self.state {
             State::BetweenFrames => Progress::NeedsBytes,
             State::Masking { left } => {
-                self.state = State::Passing { left: *left };
+                self.state = State::Passing { left: *left, body_len: None };
                 self.client.window.consume(self.masked_start.len());
                 self.client.last_send = LastSend::changed(self.masked_start.len());
                 Progress::Send
             }
-            State::Passing { left } => {
+            State::Passing { left, body_len } => {
                 let progress = self.client.pass(left);
                 if let Progress::Send = progress {
-                    self.observer.read(self.client.last_send.bytes(&self.client.window, &[]));
+                    show_body(&mut self.tap, *body_len, self.client.last_send.bytes(&self.client.window, &[]), *left);
                 }
                 progress
             }
-            State::Token { left } => self.client.pass(left),
         }
     }
+}
+
+/// Finds the received bytes of the body in the start of a request, if a tap may see them.
+fn body_of(start: &[u8]) -> Result<(RequestPreamble, &[u8]), HiddenBody> {
+    let request = RequestHeaderView::preamble(start).map_err(|_| HiddenBody::UnreadableHeader)?;
+    HiddenBody::check_secrets(request.api_key)?;
+    if !request.api_key.has_version(request.api_version) {
+        return Err(HiddenBody::UnknownVersion);
+    }
+    let header_version = request.api_key.request_header_version(request.api_version);
+    let body = skip_request_header(start, header_version).ok_or(HiddenBody::UnreadableHeader)?;
+    Ok((request, body))
 }
 
 /// Whether this crate can read the response to a request.

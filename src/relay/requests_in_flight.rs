@@ -2,7 +2,7 @@
 
 use super::name::Name;
 use crate::in_flight::{CorrelationError, InFlight, Received, Sent};
-use crate::messages::header::{RequestHeaderView, RequestPreamble, skip_request_header};
+use crate::messages::header::RequestPreamble;
 use crate::messages::offset_fetch::OffsetFetchRequestView;
 use crate::messages::share_acknowledge::ShareAcknowledgeRequestView;
 use crate::messages::share_fetch::ShareFetchRequestView;
@@ -14,8 +14,8 @@ use crate::{ApiKey, Decode, Schema, Str};
 ///
 /// Put it into a `Mutex` if the two halves run in different threads. In one thread, pass `|| &mut in_flight` to both.
 pub struct RequestsInFlight<const IN_FLIGHT: usize = 256> {
-    /// Each request says whether `group_id` is its group.
-    table: InFlight<IN_FLIGHT, bool>,
+    table: InFlight<IN_FLIGHT, Ticket>,
+    next_number: u16,
     /// The group of the requests whose responses do not name it.
     group_id: Name,
     /// The number of Produce requests with `acks` 0 that have had no answer.
@@ -24,10 +24,31 @@ pub struct RequestsInFlight<const IN_FLIGHT: usize = 256> {
     answers_one_way: bool,
 }
 
+/// The numbers of requests repeat after this many.
+pub(super) const NUMBERS: u16 = 1 << 15;
+
+/// What the table keeps with a request: its number, and in the highest bit whether `group_id` is its group.
+#[derive(Clone, Copy)]
+pub(super) struct Ticket(u16);
+
+impl Ticket {
+    const fn new(number: u16, has_group: bool) -> Self {
+        Ticket(if has_group { number | NUMBERS } else { number })
+    }
+
+    pub(super) const fn number(self) -> u16 {
+        self.0 % NUMBERS
+    }
+
+    const fn has_group(self) -> bool {
+        self.0 >= NUMBERS
+    }
+}
+
 impl<const IN_FLIGHT: usize> RequestsInFlight<IN_FLIGHT> {
     pub(super) const fn new() -> Self {
         let table = InFlight::new();
-        RequestsInFlight { table, group_id: Name::EMPTY, unanswered_one_way: 0, answers_one_way: false }
+        RequestsInFlight { table, next_number: 0, group_id: Name::EMPTY, unanswered_one_way: 0, answers_one_way: false }
     }
 
     #[inline(never)] // Otherwise, the new table adds to the stack frame of the user's loop.
@@ -41,38 +62,50 @@ impl<const IN_FLIGHT: usize> RequestsInFlight<IN_FLIGHT> {
         !self.table.is_empty() || self.answers_one_way && self.unanswered_one_way > 0
     }
 
-    /// Enters the frame whose content starts with these bytes, or returns `None` if the frame has to wait for a response. `group_id` is
-    /// the result of [`group_of`].
+    /// Enters the frame whose content starts with these bytes, and returns it with its number. `group_id` is the result of [`group_of`].
     pub(super) fn request(
         &mut self,
         start: &[u8],
         group_id: Option<Str<'_>>,
-    ) -> Result<Option<Sent>, CorrelationError> {
-        if let Some(group_id) = group_id.filter(|group_id| *group_id != self.group_id.as_str()) {
-            if self.table.iter().any(|(_, has_group)| *has_group) {
-                return Ok(None);
-            }
-            self.group_id.set(group_id);
+    ) -> Result<(Sent, u16), CorrelationError> {
+        let has_group = group_id.is_some_and(|group_id| self.remember(group_id));
+        let number = self.next_number;
+        let sent = self.table.request_with(start, Ticket::new(number, has_group))?;
+        match sent {
+            Sent::Request(_) => self.next_number = number.wrapping_add(1) % NUMBERS,
+            Sent::OneWay(_) => self.unanswered_one_way = self.unanswered_one_way.saturating_add(1),
+            Sent::Token => {}
         }
-        let sent = match self.table.request_with(start, group_id.is_some()) {
-            Err(CorrelationError::Full) => return Ok(None),
-            sent => sent?,
-        };
-        if let Sent::OneWay(_) = sent {
-            self.unanswered_one_way = self.unanswered_one_way.saturating_add(1);
-        }
-        Ok(Some(sent))
+        Ok((sent, number))
     }
 
-    /// Removes the request that a frame answers. The context of the result is the group of that request.
-    pub(super) fn response(&mut self, start: &[u8]) -> Result<Received<Option<Str<'_>>>, CorrelationError> {
-        let received = self.table.response(start);
-        if let Err(CorrelationError::UnwantedResponse(_)) = received {
-            self.answers_one_way = true;
-            self.unanswered_one_way = self.unanswered_one_way.saturating_sub(1);
+    /// Remembers a group. Returns `false` if requests for another group are still in flight.
+    fn remember(&mut self, group_id: Str<'_>) -> bool {
+        if group_id == self.group_id.as_str() {
+            return true;
         }
-        let Received::Response(response) = received? else { return Ok(Received::Token) };
-        Ok(Received::Response(response.map(|has_group| has_group.then(|| self.group_id.as_str()))))
+        let is_free = !self.table.iter().any(|(_, ticket)| ticket.has_group());
+        is_free && self.group_id.set(group_id)
+    }
+
+    /// Removes the request that a frame answers, and copies its group, if the table has it.
+    pub(super) fn response(
+        &mut self,
+        start: &[u8],
+        group_id: &mut Option<Name>,
+    ) -> Result<Received<Ticket>, CorrelationError> {
+        let received = self.table.response(start);
+        match received {
+            Ok(Received::Response(response)) if response.context.has_group() => {
+                Name::remember(group_id, Some(self.group_id.as_str()));
+            }
+            Err(CorrelationError::UnwantedResponse(_)) => {
+                self.answers_one_way = true;
+                self.unanswered_one_way = self.unanswered_one_way.saturating_sub(1);
+            }
+            Ok(_) | Err(_) => {}
+        }
+        received
     }
 }
 
@@ -80,15 +113,15 @@ impl<const IN_FLIGHT: usize> RequestsInFlight<IN_FLIGHT> {
 pub(super) const LAST_SINGLE_GROUP_VERSION: i16 = 7;
 
 /// The group of a request whose response does not name it: ShareFetch, ShareAcknowledge, or OffsetFetch up to version 7. `None` for
-/// other frames, and if the ID is null, is too long, or does not end within these bytes.
-pub(super) fn group_of(start: &[u8]) -> Option<Str<'_>> {
+/// other requests, and if the ID is null, is too long, or does not end within these first bytes of the body.
+pub(super) fn group_of(request: RequestPreamble, body: &[u8]) -> Option<Str<'_>> {
     /// Checks at compile time that the group ID comes first.
     const fn flexible_from(schema: &Schema) -> i16 {
         assert!(schema.starts_with_group_id());
         schema.flexible_from
     }
 
-    let RequestPreamble { api_key, api_version: version, .. } = RequestHeaderView::preamble(start).ok()?;
+    let RequestPreamble { api_key, api_version: version, .. } = request;
     let flexible_from = match api_key {
         ApiKey::SHARE_FETCH => const { flexible_from(ShareFetchRequestView::SCHEMA) },
         ApiKey::SHARE_ACKNOWLEDGE => const { flexible_from(ShareAcknowledgeRequestView::SCHEMA) },
@@ -97,7 +130,6 @@ pub(super) fn group_of(start: &[u8]) -> Option<Str<'_>> {
         }
         _ => return None,
     };
-    let body = skip_request_header(start, api_key.request_header_version(version))?;
     let mut r = Reader::new(body, version, version >= flexible_from);
     let group_id = Str::read_nullable(&mut r, true);
     r.check().ok()?;

@@ -4,26 +4,26 @@ use super::addresses::{AddressRewrite, replace_address};
 use super::error::{Peer, RelayError};
 use super::incoming::{Incoming, Progress};
 use super::last_send::LastSend;
-use super::observer::{Observation, ResponseBody};
-use super::report::Observer;
+use super::name::Name;
 use super::requests_in_flight::RequestsInFlight;
+use super::tap::{HiddenBody, MessageHead, Tap, show_body};
 use crate::ApiKey;
 use crate::frame::PREFIX;
 use crate::in_flight::{CorrelationError, Received};
 use crate::rewrite::{Address, Field, RewriteError, narrow_api_versions};
+use crate::schema::MessageKind;
 use core::ops::DerefMut;
 
 /// The half of a [`Relay`](super::Relay) that forwards responses from the broker to the client. It does no I/O itself.
 ///
-/// `A` and `O` are the closure `advertise` and the [`Observer`].
+/// `A` is the closure `advertise`, and `O` is the half's [`Tap`].
 pub struct Responses<'m, A, O> {
     broker: Incoming<'m>,
     /// The memory for a changed piece.
     changed: &'m mut [u8],
     state: State,
-    observation: Observation<'m, ResponseBody>,
     advertise: A,
-    observer: O,
+    tap: O,
 }
 
 #[expect(clippy::large_enum_variant, reason = "there is no heap to put a large one on")]
@@ -32,8 +32,8 @@ enum State {
     BetweenFrames,
     /// A narrowed ApiVersions response of `len` bytes comes next.
     Narrowed { len: usize },
-    /// Any other response passes, with new addresses.
-    Rewriting { api_key: ApiKey, rewrite: AddressRewrite },
+    /// Any other response passes, with new addresses. The tap gets its last `body_len` bytes, unless the body is hidden.
+    Rewriting { api_key: ApiKey, body_len: Option<usize>, rewrite: AddressRewrite },
     /// The frame has `left` more bytes, which pass unchanged.
     Passing { left: usize },
     /// The answer to a Produce request with `acks` 0 has `left` more bytes, which the client must not get.
@@ -55,26 +55,23 @@ pub enum ResponseStep<'r> {
 }
 
 impl<'m, A, O> Responses<'m, A, O> {
-    pub(super) const fn new(
-        memory: &'m mut [u8],
-        changed: &'m mut [u8],
-        observer_memory: &'m mut [u8],
-        advertise: A,
-        observer: O,
-    ) -> Self {
-        Responses {
-            broker: Incoming::new(Peer::Broker, memory),
-            changed,
-            state: State::BetweenFrames,
-            observation: Observation::new(observer_memory),
-            advertise,
-            observer,
-        }
+    pub(super) const fn new(memory: &'m mut [u8], changed: &'m mut [u8], advertise: A, tap: O) -> Self {
+        let broker = Incoming::new(Peer::Broker, memory);
+        Responses { broker, changed, state: State::BetweenFrames, advertise, tap }
     }
 
-    pub(super) fn reset(&mut self) {
+    pub(super) fn map_tap<T>(self, map: impl FnOnce(O) -> T) -> Responses<'m, A, T> {
+        let Responses { broker, changed, state, advertise, tap } = self;
+        Responses { broker, changed, state, advertise, tap: map(tap) }
+    }
+
+    pub(super) fn reset(&mut self)
+    where
+        O: Tap,
+    {
         self.broker.reset();
         self.state = State::BetweenFrames;
+        self.tap.reset();
     }
 }
 
@@ -82,7 +79,7 @@ impl<A, H, O> Responses<'_, A, O>
 where
     A: FnMut(Address<'_>) -> Option<(H, u16)>,
     H: AsRef<str>,
-    O: Observer,
+    O: Tap,
 {
     /// Returns the next step. At the start of a response, it calls `lock` to get at the shared table.
     ///
@@ -93,7 +90,7 @@ where
         G: DerefMut<Target = RequestsInFlight<IN_FLIGHT>>,
     {
         if self.can_begin()? {
-            self.begin(&mut lock())?;
+            self.begin(lock)?;
         }
         self.step()
     }
@@ -124,14 +121,17 @@ where
         Ok(self.broker.frame_start()?.is_some_and(|start| start.is_ready))
     }
 
-    /// Matches the next frame to its request. It calls none of the user's closures, because the table may be locked.
+    /// Matches the next frame to its request.
     #[cfg_attr(kafka_view_small, inline(never))] // Otherwise, its stack frame adds to those of the rewriters.
-    pub(super) fn begin<const IN_FLIGHT: usize>(
-        &mut self,
-        in_flight: &mut RequestsInFlight<IN_FLIGHT>,
-    ) -> Result<(), RelayError> {
+    pub(super) fn begin<G, const IN_FLIGHT: usize>(&mut self, lock: impl FnOnce() -> G) -> Result<(), RelayError>
+    where
+        G: DerefMut<Target = RequestsInFlight<IN_FLIGHT>>,
+    {
         let Some(start) = self.broker.frame_start()? else { return Ok(()) };
-        let response = match in_flight.response(start.content) {
+        let mut group_id = None;
+        // The lock ends with this statement, before the tap runs.
+        let received = lock().response(start.content, &mut group_id);
+        let response = match received {
             Ok(Received::Response(response)) => response,
             Ok(Received::Token) => {
                 self.state = State::Passing { left: start.size };
@@ -144,6 +144,15 @@ where
             Err(error) => return Err(RelayError::Correlation(Peer::Broker, error)),
         };
         let api_key = response.request.api_key;
+        let head = |body_len: usize| MessageHead {
+            kind: MessageKind::Response,
+            api_key,
+            version: response.version,
+            correlation_id: response.request.correlation_id,
+            group_id: group_id.as_ref().map(Name::as_str),
+            body_len: HiddenBody::check_secrets(api_key).map(|()| body_len),
+            number: response.context.number(),
+        };
         let size = self.broker.window.capacity();
         let too_small = RelayError::ResponseBufferTooSmall { api_key, size };
         if api_key == ApiKey::API_VERSIONS {
@@ -152,17 +161,22 @@ where
             }
             let len = narrow_api_versions(start.content, response.version, ApiKey::versions, self.changed);
             let len = len.map_err(|error| RelayError::of_rewrite(after_prefix(error), api_key, size))?;
+            // The header is the correlation ID alone, in all versions.
+            let body = start.content.get(size_of::<i32>()..).unwrap_or_default();
+            self.tap.begin(&head(body.len()));
+            self.tap.read(body);
             self.broker.window.consume(start.size);
             self.state = State::Narrowed { len };
             return Ok(());
         }
-        let rewrite = match AddressRewrite::new(api_key, response.version, self.broker.window.unread()) {
+        let (rewrite, body_len) = match AddressRewrite::new(api_key, response.version, self.broker.window.unread()) {
             Ok(rewrite) => rewrite,
             Err(error) if error.is_incomplete() => return Err(too_small),
             Err(error) => return Err(RelayError::Invalid(Peer::Broker, error)),
         };
-        self.state = State::Rewriting { api_key, rewrite };
-        self.observation.begin(api_key, response.version, response.context);
+        let head = head(body_len);
+        self.state = State::Rewriting { api_key, body_len: head.body_len.ok(), rewrite };
+        self.tap.begin(&head);
         Ok(())
     }
 
@@ -190,16 +204,14 @@ where
                 self.state = State::Passing { left: 0 };
                 Ok(Progress::Send)
             }
-            State::Rewriting { api_key, rewrite } => {
+            State::Rewriting { api_key, body_len, rewrite } => {
                 let size = self.broker.window.capacity();
                 let left = rewrite.left();
                 let mut edit = |field: &mut Field<'_, '_>| replace_address(field, &mut self.advertise);
                 let progress = rewrite.advance(&mut self.broker, self.changed, &mut edit);
                 let progress = progress.map_err(|error| RelayError::of_rewrite(error, *api_key, size))?;
                 let original = self.broker.window.released(left.saturating_sub(rewrite.left()));
-                if !original.is_empty() {
-                    self.observation.read(original, &mut self.observer);
-                }
+                show_body(&mut self.tap, *body_len, original, rewrite.left());
                 Ok(progress)
             }
             State::Passing { left } => Ok(self.broker.pass(left)),

@@ -5,11 +5,10 @@
 
 use super::Relay;
 use super::error::{Peer, RelayError};
-use super::observer::ObservesRequests;
-use super::report::Observer;
 use super::requests::{RequestStep, Requests};
 use super::requests_in_flight::RequestsInFlight;
 use super::responses::{ResponseStep, Responses};
+use super::tap::Tap;
 use crate::rewrite::Address;
 use core::error::Error;
 use core::fmt;
@@ -65,8 +64,8 @@ impl<A, H, O, R, const IN_FLIGHT: usize> Relay<'_, A, O, R, IN_FLIGHT>
 where
     A: FnMut(Address<'_>) -> Option<(H, u16)>,
     H: AsRef<str>,
-    O: Observer,
-    R: ObservesRequests,
+    O: Tap,
+    R: Tap,
 {
     /// Promises that the writer of this peer's socket sends its bytes without a `flush`, which is usual for plain TCP and not for TLS.
     /// [`run`](Self::run) then does not flush it after each message.
@@ -96,7 +95,7 @@ where
     /// keepalive or a timeout for the sockets, or a peer that vanishes keeps them forever. A broker that is alive but never answers needs
     /// a read timeout, because `run` does not notice a client's close while a request [waits](RequestStep::Wait).
     ///
-    /// The future is `Send` if the sockets and the closures are, so `tokio::spawn` accepts it.
+    /// The future is `Send` if the sockets, the closures and the taps are, so `tokio::spawn` accepts it.
     ///
     /// # Errors
     /// An error of a socket, or a [`RelayError`].
@@ -124,7 +123,7 @@ where
                         let Some(responses) = responses else { return Poll::Ready(Ok(())) };
                         is_in_response = responses.half.can_begin()?;
                         if is_in_response {
-                            responses.half.begin(&mut in_flight)?;
+                            responses.half.begin(|| &mut in_flight)?;
                         }
                         next_response.set(forward_response(responses));
                     }
@@ -135,7 +134,7 @@ where
                                 client = requests.map_or(ClientState::Closed, ClientState::Waiting);
                             }
                             ClientState::Waiting(requests) => {
-                                if !requests.half.begin(&mut in_flight)? {
+                                if !requests.half.begin(|| &mut in_flight)? {
                                     client = ClientState::Waiting(requests);
                                     return Poll::Pending;
                                 }
@@ -165,7 +164,7 @@ where
 
 /// Forwards the current request, and receives the start of the next one. If the client closes the connection, it drops the broker's
 /// writer, and returns `None`.
-async fn forward_request<'d, 'h, 'm, O: ObservesRequests, R: Read, W: Write>(
+async fn forward_request<'d, 'h, 'm, O: Tap, R: Read, W: Write>(
     direction: &'d mut Direction<'h, Requests<'m, O>, R, Option<W>>,
 ) -> Result<Option<&'d mut Direction<'h, Requests<'m, O>, R, Option<W>>>, RunError<R::Error, W::Error>> {
     let Direction { half, from, to: Some(to), flushes } = direction else { return Ok(None) };
@@ -194,7 +193,7 @@ async fn forward_response<'d, 'h, 'm, A, H, O, R: Read, W: Write>(
 where
     A: FnMut(Address<'_>) -> Option<(H, u16)>,
     H: AsRef<str>,
-    O: Observer,
+    O: Tap,
 {
     let Direction { half, from, to, flushes } = direction;
     while !half.can_begin()? {

@@ -160,6 +160,10 @@ impl ChunkedRewrite {
         ChunkedRewrite { head, left: head.len, phase }
     }
 
+    pub(crate) const fn body_len(&self) -> usize {
+        self.head.len - self.head.body_start
+    }
+
     /// The number of bytes of the frame that have not left the window.
     #[must_use]
     pub const fn left(&self) -> usize {

@@ -9,7 +9,7 @@ use crate::relay::report::{AcknowledgedRange, MissCause, Report};
 use crate::{Part, Uuid};
 
 #[derive(Default)]
-pub(super) struct InShareFetch(Acknowledgements);
+pub(in crate::relay) struct InShareFetch(Acknowledgements);
 
 impl Reporter for InShareFetch {
     type Message = ShareFetchRequestView<'static>;
@@ -38,7 +38,7 @@ impl Reporter for InShareFetch {
 }
 
 #[derive(Default)]
-pub(super) struct InShareAcknowledge(Acknowledgements);
+pub(in crate::relay) struct InShareAcknowledge(Acknowledgements);
 
 impl Reporter for InShareAcknowledge {
     type Message = ShareAcknowledgeRequestView<'static>;

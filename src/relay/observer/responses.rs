@@ -1,15 +1,43 @@
 //! The responses that have reports.
 
-use super::Body;
 use super::metadata::Metadata;
+use super::observation::{Body, Observation};
 use super::offset_fetch::OffsetFetch;
 use super::share_acknowledge::ShareAcknowledge;
 use super::share_fetch::ShareFetch;
-use super::stream::{Reports, Stream};
-use crate::relay::report::MissCause;
+use super::stream::{Reading, Reports, Stream};
+use crate::ApiKey;
+use crate::relay::report::{MissCause, Observer};
 use crate::relay::requests_in_flight::LAST_SINGLE_GROUP_VERSION;
+use crate::relay::tap::{MessageHead, Tap};
 use crate::window::Window;
-use crate::{ApiKey, DecodeError, frame};
+
+/// The [`Tap`] that gives the reports of responses to an [`Observer`].
+///
+/// [`Relay::new`](crate::relay::Relay::new) and `Relay::with_observer` create one for you. Create it yourself to pair it with another tap.
+pub struct ResponseObserver<'m, O> {
+    observation: Observation<'m, ResponseBody>,
+    observer: O,
+}
+
+impl<'m, O: Observer> ResponseObserver<'m, O> {
+    /// Creates the tap. `buffer` has to hold the same as the buffer `OBSERVER` of a [`Memory`](crate::relay::Memory).
+    pub const fn new(buffer: &'m mut [u8], observer: O) -> Self {
+        ResponseObserver { observation: Observation::new(buffer), observer }
+    }
+}
+
+impl<O: Observer> Tap for ResponseObserver<'_, O> {
+    fn begin(&mut self, head: &MessageHead<'_>) {
+        self.observation.begin(head, &mut self.observer);
+    }
+
+    fn read(&mut self, piece: &[u8]) {
+        self.observation.read(piece, &mut self.observer);
+    }
+}
+
+show!([O] ResponseObserver<'_, O>, |observer| { window: observer.observation.window });
 
 #[expect(clippy::large_enum_variant, reason = "there is no heap to put a large one on")]
 pub(in crate::relay) enum ResponseBody {
@@ -20,34 +48,36 @@ pub(in crate::relay) enum ResponseBody {
 }
 
 impl Body for ResponseBody {
-    const APIS: &'static [ApiKey] =
-        &[ApiKey::SHARE_FETCH, ApiKey::SHARE_ACKNOWLEDGE, ApiKey::OFFSET_FETCH, ApiKey::METADATA];
-
-    fn find(start: &[u8], api_key: ApiKey, version: i16) -> Result<(usize, usize), DecodeError> {
-        let preamble = frame::response_preamble(start, api_key, version, usize::MAX)?;
-        Ok((preamble.size, preamble.body_len))
-    }
-
     #[inline]
-    fn new(api_key: ApiKey, version: i16, len: usize, has_group: bool) -> Result<Self, MissCause> {
-        Ok(match api_key {
-            ApiKey::SHARE_FETCH => Self::ShareFetch(Stream::new(len, version)?),
-            ApiKey::SHARE_ACKNOWLEDGE => Self::ShareAcknowledge(Stream::new(len, version)?),
-            ApiKey::OFFSET_FETCH if version <= LAST_SINGLE_GROUP_VERSION && !has_group => {
-                return Err(MissCause::NameTooLong);
+    fn new<O: Observer>(head: &MessageHead<'_>) -> Result<Option<Self>, MissCause> {
+        Ok(Some(match head.api_key {
+            ApiKey::SHARE_FETCH if O::wants(ApiKey::SHARE_FETCH) => Self::ShareFetch(Stream::new(head)?),
+            ApiKey::SHARE_ACKNOWLEDGE if O::wants(ApiKey::SHARE_ACKNOWLEDGE) => {
+                Self::ShareAcknowledge(Stream::new(head)?)
             }
-            ApiKey::OFFSET_FETCH => Self::OffsetFetch(Stream::new(len, version)?),
-            _ => Self::Metadata(Stream::new(len, version)?),
-        })
+            ApiKey::OFFSET_FETCH if O::wants(ApiKey::OFFSET_FETCH) => {
+                if head.version <= LAST_SINGLE_GROUP_VERSION && head.group_id.is_none() {
+                    return Err(MissCause::UnknownGroup);
+                }
+                Self::OffsetFetch(Stream::new(head)?)
+            }
+            ApiKey::METADATA if O::wants(ApiKey::METADATA) => Self::Metadata(Stream::new(head)?),
+            _ => return Ok(None),
+        }))
     }
 
     #[inline] // see "Programs compile their own decoders" in docs/contributing/architecture.md
-    fn read(&mut self, piece: &[u8], window: &mut Window<'_>, reports: &mut Reports<'_>) -> Result<(), MissCause> {
+    fn read<O: Observer>(
+        &mut self,
+        piece: &[u8],
+        window: &mut Window<'_>,
+        reports: &mut Reports<'_>,
+    ) -> Result<Reading, MissCause> {
         match self {
-            Self::ShareFetch(stream) => stream.read(piece, window, reports),
-            Self::ShareAcknowledge(stream) => stream.read(piece, window, reports),
-            Self::OffsetFetch(stream) => stream.read(piece, window, reports),
-            Self::Metadata(stream) => stream.read(piece, window, reports),
+            Self::ShareFetch(stream) => stream.read_for::<O>(piece, window, reports),
+            Self::ShareAcknowledge(stream) => stream.read_for::<O>(piece, window, reports),
+            Self::OffsetFetch(stream) => stream.read_for::<O>(piece, window, reports),
+            Self::Metadata(stream) => stream.read_for::<O>(piece, window, reports),
         }
     }
 }

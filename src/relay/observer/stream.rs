@@ -2,12 +2,13 @@
 
 #![expect(clippy::arithmetic_side_effects, reason = "no more bytes pass than are left")]
 
-use crate::events::{ChunkedEvents, EventOf, Next};
+use crate::events::{ChunkedEvents, EventOf, Feed, Next};
 use crate::message::STREAMED;
 use crate::relay::name::Name;
 use crate::relay::report::{MissCause, Observer, Report};
-use crate::window::{Window, fill};
-use crate::{ErrorCode, ReadError, WithLifetime};
+use crate::relay::tap::MessageHead;
+use crate::window::Window;
+use crate::{Decode, ErrorCode, ReadError, WithLifetime};
 
 /// The user's observer, and the group that its next reports concern.
 pub(in crate::relay) struct Reports<'r> {
@@ -37,64 +38,72 @@ pub(in crate::relay) trait Reporter: Default {
     fn content(&mut self, _bytes: &[u8], _left: usize, _reports: &mut Reports<'_>) {}
 }
 
+/// Whether later pieces of a body can have more reports.
+#[derive(Clone, Copy)]
+pub(in crate::relay) enum Reading {
+    Unfinished,
+    Finished,
+}
+
 /// A message whose body is passing.
 pub(in crate::relay) struct Stream<R: Reporter> {
-    /// `None` after the last event, which other bytes may follow.
-    events: Option<ChunkedEvents<R::Message>>,
+    events: ChunkedEvents<R::Message>,
     /// The number of bytes of the latest event's content that have not passed.
     content_left: usize,
     reporter: R,
 }
 
 impl<R: Reporter> Stream<R> {
-    pub(super) fn new(body_len: usize, version: i16) -> Result<Self, MissCause> {
-        let events = ChunkedEvents::new(body_len, version).map_err(MissCause::Invalid)?;
-        Ok(Stream { events: Some(events.allow_trailing_bytes()), content_left: 0, reporter: R::default() })
+    #[inline]
+    pub(super) fn new(head: &MessageHead<'_>) -> Result<Self, MissCause> {
+        let body_len = head.body_len.map_err(MissCause::Hidden)?;
+        let events = ChunkedEvents::new(body_len, head.version).map_err(MissCause::Invalid)?;
+        Ok(Stream { events: events.allow_trailing_bytes(), content_left: 0, reporter: R::default() })
+    }
+
+    /// Same as [`read`](Self::read), but links no code unless `O` wants this message.
+    #[inline]
+    pub(super) fn read_for<O: Observer>(
+        &mut self,
+        piece: &[u8],
+        window: &mut Window<'_>,
+        reports: &mut Reports<'_>,
+    ) -> Result<Reading, MissCause> {
+        let api_key = const { <R::Message as WithLifetime>::View::SCHEMA.api_key };
+        if api_key.is_some_and(O::wants) { self.read(piece, window, reports) } else { Ok(Reading::Finished) }
     }
 
     /// Reports all events that this piece completes.
-    pub(super) fn read(
-        &mut self,
-        mut piece: &[u8],
-        window: &mut Window<'_>,
-        reports: &mut Reports<'_>,
-    ) -> Result<(), MissCause> {
+    fn read(&mut self, piece: &[u8], window: &mut Window<'_>, reports: &mut Reports<'_>) -> Result<Reading, MissCause> {
         let size = window.capacity();
+        let mut feed = Feed::new(piece, window);
         loop {
-            piece = self.pass_content(piece, reports);
             if self.content_left > 0 {
-                return Ok(());
-            }
-            let Some(events) = &mut self.events else { return Ok(()) };
-            if window.unread().is_empty() {
-                piece = copy_some(piece, window);
-            }
-            match &events.next_part_in::<STREAMED>(window) {
-                Ok((Next::Event(event), content_len)) => {
-                    self.reporter.event(event, reports)?;
-                    if R::is_last(event) {
-                        self.events = None;
-                    }
-                    self.content_left = *content_len;
-                    self.pass_content(window.take(self.content_left), reports);
+                let content = feed.take(self.content_left);
+                self.content_left -= content.len();
+                if !content.is_empty() {
+                    self.reporter.content(content, self.content_left, reports);
+                    continue;
                 }
-                Ok((Next::More, _)) if piece.is_empty() => return Ok(()),
-                Ok((Next::More, _)) => piece = copy_some(piece, window),
-                Ok((Next::End | Next::Records(_) | Next::Bytes { .. }, _)) => self.events = None,
-                Err(error) => return Err(miss_cause(*error, size)),
+            } else {
+                match &self.events.next_part_in::<STREAMED>(&mut feed) {
+                    Ok((Next::Event(event), content_len)) => {
+                        self.reporter.event(event, reports)?;
+                        if R::is_last(event) {
+                            return Ok(Reading::Finished);
+                        }
+                        self.content_left = *content_len;
+                        continue;
+                    }
+                    Ok((Next::More, _)) => {}
+                    Ok((Next::End | Next::Records(_) | Next::Bytes { .. }, _)) => return Ok(Reading::Finished),
+                    Err(error) => return Err(miss_cause(*error, size)),
+                }
+            }
+            if !feed.advance().map_err(|error| miss_cause(error, size))? {
+                return Ok(Reading::Unfinished);
             }
         }
-    }
-
-    /// Passes the content at the start of these bytes to the reporter, and returns the rest.
-    #[inline]
-    fn pass_content<'b>(&mut self, bytes: &'b [u8], reports: &mut Reports<'_>) -> &'b [u8] {
-        let (content, rest) = bytes.split_at_checked(self.content_left).unwrap_or((bytes, &[]));
-        self.content_left -= content.len();
-        if !content.is_empty() {
-            self.reporter.content(content, self.content_left, reports);
-        }
-        rest
     }
 }
 
@@ -102,17 +111,6 @@ impl<R: Reporter> Stream<R> {
 #[inline]
 pub(super) fn failure(code: Option<ErrorCode>) -> Option<ErrorCode> {
     code.filter(|code| !code.is_ok())
-}
-
-/// Copies the start of a piece into the window, and returns the rest. It copies little at first, because records may follow, and then
-/// doubles the unread bytes.
-pub(super) fn copy_some<'p>(piece: &'p [u8], window: &mut Window<'_>) -> &'p [u8] {
-    let wanted = window.unread().len().max(256);
-    let space = window.space();
-    let (copied, rest) = piece.split_at_checked(wanted.min(space.len())).unwrap_or((piece, &[]));
-    fill(space, copied);
-    window.filled(copied.len());
-    rest
 }
 
 fn miss_cause(error: ReadError, size: usize) -> MissCause {

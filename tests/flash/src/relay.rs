@@ -1,15 +1,60 @@
-//! A relay that uses every report.
+//! A relay without a tap, with a job counter, or with observers that use every report.
 
 use super::output;
 use core::hint::black_box;
-use kafka_view::Str;
-use kafka_view::relay::{Memory, Observer, Relay, Report};
+use kafka_view::relay::{Memory, Relay, Tap};
+use kafka_view::rewrite::Address;
 
-struct Output;
+fn advertise(_: Address<'_>) -> Option<(&'static str, u16)> {
+    black_box(Some(("gateway", 1)))
+}
 
-impl Observer for Output {
-    fn observe(&mut self, group_id: Option<Str<'_>>, report: Report<'_>) {
-        output((group_id, report));
+#[cfg(feature = "relay-bare")]
+fn relay(memory: &mut Memory) -> Relay<'_, impl FnMut(Address<'_>) -> Option<(&'static str, u16)>, impl Tap, impl Tap> {
+    let relay = Relay::with_taps(memory, advertise, (), ());
+    #[cfg(feature = "relay-jobs")]
+    let relay = relay.count_jobs(jobs::memory(), &jobs::count);
+    relay
+}
+
+#[cfg(not(feature = "relay-bare"))]
+fn relay(memory: &mut Memory) -> Relay<'_, impl FnMut(Address<'_>) -> Option<(&'static str, u16)>, impl Tap, impl Tap> {
+    use kafka_view::Str;
+    use kafka_view::relay::{Observer, Report};
+
+    struct Output;
+
+    impl Observer for Output {
+        fn observe(&mut self, group_id: Option<Str<'_>>, report: Report<'_>) {
+            output((group_id, report));
+        }
+    }
+
+    let relay = Relay::with_observer(memory, advertise, Output);
+    #[cfg(feature = "relay-both")]
+    let relay = relay.observe_requests(black_box(&mut []), Output);
+    relay
+}
+
+#[cfg(feature = "relay-jobs")]
+mod jobs {
+    use crate::output;
+    use core::hint::black_box;
+    use kafka_view::Str;
+    use kafka_view::relay::{JobCounts, JobMemory};
+
+    pub fn memory() -> &'static mut JobMemory {
+        loop {
+            if let Some(memory) = black_box(None) {
+                return memory;
+            }
+        }
+    }
+
+    pub fn count(group_id: Option<Str<'_>>, counts: JobCounts) {
+        let mut sum = black_box(JobCounts::ZERO);
+        sum += counts;
+        output((group_id, sum));
     }
 }
 
@@ -19,10 +64,7 @@ pub fn run() {
     use kafka_view::relay::{RequestStep, ResponseStep, reset};
 
     let Some(memory) = black_box(None::<&mut Memory>) else { return };
-    let relay = Relay::with_observer(memory, |_| black_box(Some(("gateway", 1))), Output);
-    #[cfg(feature = "relay-both")]
-    let relay = relay.observe_requests(black_box(&mut []), Output);
-    let (mut requests, mut responses, mut in_flight) = relay.split();
+    let (mut requests, mut responses, mut in_flight) = relay(memory).split();
     let transfer = |bytes: &[u8]| black_box((bytes, 0)).1;
     while black_box(true) {
         match requests.next(|| &mut in_flight) {
@@ -60,8 +102,7 @@ pub fn run() {
     use socket::Socket;
 
     let Some(memory) = black_box(None::<&mut Memory>) else { return };
-    let relay = Relay::with_observer(memory, |_| black_box(Some(("gateway", 1))), Output);
-    let mut run = core::pin::pin!(relay.run((Socket, Socket), (Socket, Socket)));
+    let mut run = core::pin::pin!(relay(memory).run((Socket, Socket), (Socket, Socket)));
     while run.as_mut().poll(&mut Context::from_waker(Waker::noop())).map(output).is_pending() {}
 }
 

@@ -1,0 +1,93 @@
+//! Shows a piece of a message that is already in memory to a reader in chunks, and copies only what spans two pieces.
+
+#![expect(clippy::arithmetic_side_effects, reason = "positions stay inside the piece")]
+
+use crate::read_error::ReadError;
+use crate::window::{Received, Window, fill};
+
+/// The fewest bytes that are copied to complete an item. Most records are smaller.
+const MIN_COPY_LEN: usize = 256;
+
+/// A piece of a message, and the window with the unread bytes of earlier pieces.
+///
+/// While the window has unread bytes, the reader reads there. Otherwise, it reads `piece[start..end]`. That part is never larger than
+/// the window, so the events do not depend on how the message is cut into pieces.
+pub(crate) struct Feed<'f, 'w> {
+    window: &'f mut Window<'w>,
+    piece: &'f [u8],
+    /// The bytes before this position have been read, or copied into the window.
+    start: usize,
+    /// The bytes before this position have been shown to the reader.
+    end: usize,
+}
+
+impl<'f, 'w> Feed<'f, 'w> {
+    #[inline]
+    pub(crate) fn new(piece: &'f [u8], window: &'f mut Window<'w>) -> Self {
+        let mut feed = Feed { window, piece, start: 0, end: 0 };
+        feed.show_more();
+        feed
+    }
+
+    /// Answers [`Next::More`](super::Next::More). Returns `false` if the piece is used up. Its unread bytes are then in the window.
+    pub(crate) fn advance(&mut self) -> Result<bool, ReadError> {
+        let shown = self.end;
+        if shown == self.piece.len() {
+            self.copy(usize::MAX);
+            return Ok(false);
+        }
+        self.show_more();
+        if self.end == shown {
+            return Err(ReadError::WindowTooSmall { needed: self.capacity().saturating_add(1) });
+        }
+        Ok(true)
+    }
+
+    /// Releases the first `n` unread bytes, or all if there are fewer, and returns them.
+    #[inline]
+    pub(crate) fn take(&mut self, n: usize) -> &[u8] {
+        let (unread, start) = self.unread_and_start();
+        let taken = unread.get(..n).unwrap_or(unread);
+        *start += taken.len();
+        taken
+    }
+
+    fn show_more(&mut self) {
+        let held = self.window.unread().len();
+        let Some(start) = self.start.checked_sub(held) else {
+            // Doubling limits how often an incomplete item is read again.
+            return self.copy(held.max(MIN_COPY_LEN));
+        };
+        // The window has no byte of an earlier piece, so the reader continues in this one.
+        self.window.consume(held);
+        self.start = start;
+        self.end = self.piece.len().min(start.saturating_add(self.capacity()));
+    }
+
+    /// Moves up to `n` bytes from the piece into the window.
+    fn copy(&mut self, n: usize) {
+        let rest = self.piece.get(self.start..).unwrap_or_default();
+        let space = self.window.space();
+        let len = n.min(rest.len()).min(space.len());
+        fill(space, rest.get(..len).unwrap_or_default());
+        self.window.filled(len);
+        self.start += len;
+        self.end = self.start;
+    }
+}
+
+impl Received for Feed<'_, '_> {
+    #[inline]
+    fn capacity(&self) -> usize {
+        self.window.capacity()
+    }
+
+    #[inline]
+    fn unread_and_start(&mut self) -> (&[u8], &mut usize) {
+        if self.window.is_empty() {
+            (self.piece.get(self.start..self.end).unwrap_or_default(), &mut self.start)
+        } else {
+            self.window.unread_and_start()
+        }
+    }
+}
