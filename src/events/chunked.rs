@@ -217,10 +217,19 @@ impl<M: WithLifetime> ChunkedEvents<M> {
     /// [`UnsupportedVersion`](Kind::UnsupportedVersion).
     #[cfg_attr(kafka_view_small, inline(never))]
     pub fn new(len: usize, version: i16) -> Result<Self, DecodeError> {
-        if !Self::SCHEMA.has_version(version) {
-            return Err(DecodeError::new(Kind::UnsupportedVersion, 0));
-        }
-        Ok(ChunkedEvents {
+        Self::check_version(version)?;
+        Ok(Self::start(len, version, false))
+    }
+
+    #[inline(always)]
+    pub(crate) fn check_version(version: i16) -> Result<(), DecodeError> {
+        if Self::SCHEMA.has_version(version) { Ok(()) } else { Err(DecodeError::new(Kind::UnsupportedVersion, 0)) }
+    }
+
+    /// Starts a body whose version is [checked](Self::check_version). Moving the reader out of a `Result` takes 200 bytes of flash.
+    #[inline(always)]
+    pub(crate) fn start(len: usize, version: i16, allows_trailing_bytes: bool) -> Self {
+        ChunkedEvents {
             place: OpenStructs::new(),
             at: 0,
             end: len,
@@ -230,10 +239,10 @@ impl<M: WithLifetime> ChunkedEvents<M> {
             seen: 0,
             content: Content::None,
             is_raw: false,
-            allows_trailing_bytes: false,
+            allows_trailing_bytes,
             records: ChunkedRecords::new(),
             of: PhantomData,
-        })
+        }
     }
 
     /// Returns records fields as bytes, for programs that forward them.

@@ -82,7 +82,8 @@ impl Received for Feed<'_, '_> {
         self.window.capacity()
     }
 
-    #[inline]
+    #[cfg_attr(kafka_view_small, inline(never))]
+    #[cfg_attr(not(kafka_view_small), inline)]
     fn unread_and_start(&mut self) -> (&[u8], &mut usize) {
         if self.window.is_empty() {
             (self.piece.get(self.start..self.end).unwrap_or_default(), &mut self.start)

@@ -69,6 +69,10 @@ impl<'m> Incoming<'m> {
         Ok(Some(FrameStart { size, content: rest.get(..len).unwrap_or(rest), is_ready }))
     }
 
+    pub(super) const fn is_closed(&self) -> bool {
+        self.is_closed
+    }
+
     /// Whether the peer has closed its connection, and all of its bytes have left.
     pub(super) fn has_ended(&self) -> bool {
         self.is_closed && self.window.unread().is_empty()

@@ -24,7 +24,7 @@ impl Name {
 
     /// Replaces a copy. A name that is too long becomes `None`.
     pub(super) fn remember(copy: &mut Option<Name>, name: Option<Str<'_>>) {
-        if !name.is_some_and(|name| copy.insert(Name::EMPTY).set(name)) {
+        if !name.is_some_and(|name| copy.get_or_insert_default().set(name)) {
             *copy = None;
         }
     }

@@ -63,11 +63,7 @@ impl<const IN_FLIGHT: usize> RequestsInFlight<IN_FLIGHT> {
     }
 
     /// Enters the frame whose content starts with these bytes, and returns it with its number. `group_id` is the result of [`group_of`].
-    pub(super) fn request(
-        &mut self,
-        start: &[u8],
-        group_id: Option<Str<'_>>,
-    ) -> Result<(Sent, u16), CorrelationError> {
+    pub(super) fn request(&mut self, start: &[u8], group_id: Option<Str<'_>>) -> Result<(Sent, u16), CorrelationError> {
         let has_group = group_id.is_some_and(|group_id| self.remember(group_id));
         let number = self.next_number;
         let sent = self.table.request_with(start, Ticket::new(number, has_group))?;

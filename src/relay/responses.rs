@@ -1,5 +1,7 @@
 //! The direction from the broker to the client.
 
+#![expect(clippy::arithmetic_side_effects, reason = "the content is a part of its frame")]
+
 use super::addresses::{AddressRewrite, replace_address};
 use super::error::{Peer, RelayError};
 use super::incoming::{Incoming, Progress};
@@ -115,10 +117,11 @@ where
         self.broker.last_send.hand_back(len);
     }
 
-    /// Whether enough of the next frame has arrived to [`begin`](Self::begin) it.
+    /// Whether enough of the next frame has arrived to [`begin`](Self::begin) it, or all that ever will. So a tap also learns which
+    /// response was cut off.
     pub(super) fn can_begin(&self) -> Result<bool, RelayError> {
         let State::BetweenFrames = self.state else { return Ok(false) };
-        Ok(self.broker.frame_start()?.is_some_and(|start| start.is_ready))
+        Ok(self.broker.frame_start()?.is_some_and(|start| start.is_ready || self.broker.is_closed()))
     }
 
     /// Matches the next frame to its request.
@@ -128,6 +131,7 @@ where
         G: DerefMut<Target = RequestsInFlight<IN_FLIGHT>>,
     {
         let Some(start) = self.broker.frame_start()? else { return Ok(()) };
+        let unless_cut = |error| if start.is_ready { error } else { RelayError::Truncated(Peer::Broker) };
         let mut group_id = None;
         // The lock ends with this statement, before the tap runs.
         let received = lock().response(start.content, &mut group_id);
@@ -141,7 +145,7 @@ where
                 self.state = State::Dropping { left: start.size };
                 return Ok(());
             }
-            Err(error) => return Err(RelayError::Correlation(Peer::Broker, error)),
+            Err(error) => return Err(unless_cut(RelayError::Correlation(Peer::Broker, error))),
         };
         let api_key = response.request.api_key;
         let head = |body_len: usize| MessageHead {
@@ -154,9 +158,9 @@ where
             number: response.context.number(),
         };
         let size = self.broker.window.capacity();
-        let too_small = RelayError::ResponseBufferTooSmall { api_key, size };
+        let too_small = unless_cut(RelayError::ResponseBufferTooSmall { api_key, size });
         if api_key == ApiKey::API_VERSIONS {
-            if start.size > size {
+            if start.size > PREFIX + start.content.len() {
                 return Err(too_small);
             }
             let len = narrow_api_versions(start.content, response.version, ApiKey::versions, self.changed);

@@ -41,7 +41,10 @@ impl<const BUFFER: usize, const PENDING: usize> JobMemory<BUFFER, PENDING> {
     }
 
     /// Creates the two taps for a new connection.
-    pub(in crate::relay) fn taps<'m, C>(&'m mut self, counter: &'m C) -> (AcknowledgementTap<'m, C>, ConfirmationTap<'m, C>) {
+    pub(in crate::relay) fn taps<'m, C>(
+        &'m mut self,
+        counter: &'m C,
+    ) -> (AcknowledgementTap<'m, C>, ConfirmationTap<'m, C>) {
         let pending = PendingRequests(&self.pending);
         pending.clear();
         let requests = AcknowledgementTap::new(&mut self.requests, pending, counter);

@@ -11,8 +11,8 @@ use crate::{ApiKey, Str};
 ///
 /// Both functions ask `O` what it wants, so that the compiler drops the other readers.
 pub(in crate::relay) trait Body: Sized {
-    /// Returns `None` if `O` wants no report of this message.
-    fn new<O: Observer>(head: &MessageHead<'_>) -> Result<Option<Self>, MissCause>;
+    /// Starts on a body in `place`, which is `None`, if `O` wants its reports.
+    fn begin<O: Observer>(place: &mut Option<Self>, head: &MessageHead<'_>) -> Result<(), MissCause>;
 
     /// Reports all events that this piece completes.
     fn read<O: Observer>(
@@ -43,9 +43,9 @@ impl<'m, B: Body> Observation<'m, B> {
         self.window.consume(usize::MAX);
         self.api_key = head.api_key;
         Name::remember(&mut self.group_id, head.group_id);
-        match B::new::<O>(head) {
-            Ok(body) => self.body = body,
-            Err(cause) => self.miss(cause, observer),
+        self.body = None;
+        if let Err(cause) = B::begin::<O>(&mut self.body, head) {
+            self.miss(cause, observer);
         }
     }
 

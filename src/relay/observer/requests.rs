@@ -42,14 +42,14 @@ pub(in crate::relay) enum RequestBody {
 
 impl Body for RequestBody {
     #[inline]
-    fn new<O: Observer>(head: &MessageHead<'_>) -> Result<Option<Self>, MissCause> {
-        Ok(Some(match head.api_key {
-            ApiKey::SHARE_FETCH if O::wants(ApiKey::SHARE_FETCH) => Self::ShareFetch(Stream::new(head)?),
+    fn begin<O: Observer>(place: &mut Option<Self>, head: &MessageHead<'_>) -> Result<(), MissCause> {
+        match head.api_key {
+            ApiKey::SHARE_FETCH if O::wants(ApiKey::SHARE_FETCH) => Stream::begin(head, place, Self::ShareFetch),
             ApiKey::SHARE_ACKNOWLEDGE if O::wants(ApiKey::SHARE_ACKNOWLEDGE) => {
-                Self::ShareAcknowledge(Stream::new(head)?)
+                Stream::begin(head, place, Self::ShareAcknowledge)
             }
-            _ => return Ok(None),
-        }))
+            _ => Ok(()),
+        }
     }
 
     #[inline] // see "Programs compile their own decoders" in docs/contributing/architecture.md

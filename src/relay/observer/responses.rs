@@ -49,21 +49,21 @@ pub(in crate::relay) enum ResponseBody {
 
 impl Body for ResponseBody {
     #[inline]
-    fn new<O: Observer>(head: &MessageHead<'_>) -> Result<Option<Self>, MissCause> {
-        Ok(Some(match head.api_key {
-            ApiKey::SHARE_FETCH if O::wants(ApiKey::SHARE_FETCH) => Self::ShareFetch(Stream::new(head)?),
+    fn begin<O: Observer>(place: &mut Option<Self>, head: &MessageHead<'_>) -> Result<(), MissCause> {
+        match head.api_key {
+            ApiKey::SHARE_FETCH if O::wants(ApiKey::SHARE_FETCH) => Stream::begin(head, place, Self::ShareFetch),
             ApiKey::SHARE_ACKNOWLEDGE if O::wants(ApiKey::SHARE_ACKNOWLEDGE) => {
-                Self::ShareAcknowledge(Stream::new(head)?)
+                Stream::begin(head, place, Self::ShareAcknowledge)
             }
             ApiKey::OFFSET_FETCH if O::wants(ApiKey::OFFSET_FETCH) => {
                 if head.version <= LAST_SINGLE_GROUP_VERSION && head.group_id.is_none() {
                     return Err(MissCause::UnknownGroup);
                 }
-                Self::OffsetFetch(Stream::new(head)?)
+                Stream::begin(head, place, Self::OffsetFetch)
             }
-            ApiKey::METADATA if O::wants(ApiKey::METADATA) => Self::Metadata(Stream::new(head)?),
-            _ => return Ok(None),
-        }))
+            ApiKey::METADATA if O::wants(ApiKey::METADATA) => Stream::begin(head, place, Self::Metadata),
+            _ => Ok(()),
+        }
     }
 
     #[inline] // see "Programs compile their own decoders" in docs/contributing/architecture.md

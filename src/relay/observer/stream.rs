@@ -7,7 +7,7 @@ use crate::message::STREAMED;
 use crate::relay::name::Name;
 use crate::relay::report::{MissCause, Observer, Report};
 use crate::relay::tap::MessageHead;
-use crate::window::Window;
+use crate::window::{Received, Window};
 use crate::{Decode, ErrorCode, ReadError, WithLifetime};
 
 /// The user's observer, and the group that its next reports concern.
@@ -54,11 +54,19 @@ pub(in crate::relay) struct Stream<R: Reporter> {
 }
 
 impl<R: Reporter> Stream<R> {
+    /// Starts on a body, and puts it into `place` as this variant. Returning the stream would copy it, which costs flash.
     #[inline]
-    pub(super) fn new(head: &MessageHead<'_>) -> Result<Self, MissCause> {
+    pub(super) fn begin<B>(
+        head: &MessageHead<'_>,
+        place: &mut Option<B>,
+        variant: impl FnOnce(Self) -> B,
+    ) -> Result<(), MissCause> {
         let body_len = head.body_len.map_err(MissCause::Hidden)?;
-        let events = ChunkedEvents::new(body_len, head.version).map_err(MissCause::Invalid)?;
-        Ok(Stream { events: events.allow_trailing_bytes(), content_left: 0, reporter: R::default() })
+        ChunkedEvents::<R::Message>::check_version(head.version).map_err(MissCause::Invalid)?;
+        let allows_trailing_bytes = true;
+        let events = ChunkedEvents::start(body_len, head.version, allows_trailing_bytes);
+        *place = Some(variant(Stream { events, content_left: 0, reporter: R::default() }));
+        Ok(())
     }
 
     /// Same as [`read`](Self::read), but links no code unless `O` wants this message.
@@ -100,7 +108,7 @@ impl<R: Reporter> Stream<R> {
                     Err(error) => return Err(miss_cause(*error, size)),
                 }
             }
-            if !feed.advance().map_err(|error| miss_cause(error, size))? {
+            if !advance(&mut feed)? {
                 return Ok(Reading::Unfinished);
             }
         }
@@ -111,6 +119,12 @@ impl<R: Reporter> Stream<R> {
 #[inline]
 pub(super) fn failure(code: Option<ErrorCode>) -> Option<ErrorCode> {
     code.filter(|code| !code.is_ok())
+}
+
+/// Returns `false` if the piece is used up. All messages share this code.
+#[cfg_attr(kafka_view_small, inline(never))]
+fn advance(feed: &mut Feed<'_, '_>) -> Result<bool, MissCause> {
+    feed.advance().map_err(|error| miss_cause(error, feed.capacity()))
 }
 
 fn miss_cause(error: ReadError, size: usize) -> MissCause {

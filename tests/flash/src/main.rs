@@ -424,7 +424,9 @@ mod heap {
 mod types {
     use kafka_view::messages::share_fetch::ShareFetchResponseView;
     use kafka_view::records::{Record, RecordBatchBuilder, RecordReader};
-    use kafka_view::relay::{Memory, RequestObserver, Requests, RequestsInFlight, Responses};
+    use kafka_view::relay::{
+        JobMemory, Memory, RequestObserver, Requests, RequestsInFlight, ResponseObserver, Responses,
+    };
     use kafka_view::{ChunkedEvents, DecodeError, Events};
     use kafka_view::{compression::Decompressor, in_flight::InFlight, schema::Walk};
 
@@ -443,6 +445,7 @@ mod types {
             Decompressor_: Decompressor<'static>,
             Events_: Events<'static, ShareFetchResponseView<'static>>,
             InFlight_16: InFlight<16>,
+            JobMemory_: JobMemory,
             Memory_: Memory,
             Record_: Record<'static>,
             RecordBatchBuilder_: RecordBatchBuilder<'static>,
@@ -451,7 +454,8 @@ mod types {
             Requests_: Requests<'static>,
             RequestsInFlight_16: RequestsInFlight<16>,
             RequestsInFlight_256: RequestsInFlight<256>,
-            Responses_: Responses<'static, fn(), fn()>,
+            ResponseObserver_: ResponseObserver<'static, fn()>,
+            Responses_: Responses<'static, fn(), ()>,
             ShareFetchResponseView_: ShareFetchResponseView<'static>,
             Walk_: Walk<'static>,
         }
