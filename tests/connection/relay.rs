@@ -2,8 +2,10 @@
 
 mod acknowledgements;
 mod halves;
+mod jobs;
 mod pipelining;
 mod sockets;
+mod taps;
 mod threads;
 
 use embedded_io_async::{ErrorType, Read, Write};
@@ -441,10 +443,21 @@ fn a_large_value_costs_the_observer_only_the_rest_of_its_response() {
     let expected = [
         "group of 1, metadata of 10",
         &missed("ObserverBufferTooSmall { size: 4160 }"),
-        &missed("NameTooLong"),
+        &missed("UnknownGroup"),
         "group of 1, metadata of 40",
     ];
     assert_eq!(reports(&asked.concat(), &answers.concat()), expected);
+}
+
+#[test]
+fn requests_for_many_groups_pass_at_once() {
+    let (asked, answers): (Vec<_>, Vec<_>) = (1..=250).map(|group_len| offset_fetch(group_len, &[0])).unzip();
+    assert!(exchange(&asked.concat(), &[]).to_broker == asked.concat());
+    let missed = "Missed { api_key: ApiKey(9 OffsetFetch), cause: UnknownGroup }";
+    assert_eq!(
+        reports(&asked.concat(), &answers.concat()),
+        [&["group of 1, metadata of 0"], &[missed; 249][..]].concat()
+    );
 }
 
 #[test]

@@ -10,7 +10,7 @@ use test_support::seeds;
 const SEEDED_INPUTS: usize = 5000;
 
 /// How often the relay's inputs have to reach each situation.
-const RELAY_SITUATIONS: [(Situation, usize); 16] = [
+const RELAY_SITUATIONS: [(Situation, usize); 19] = [
     (Situation::StreamedResponse, 300),
     (Situation::StreamedTypes, 100),
     (Situation::InvalidBatch, 100),
@@ -19,7 +19,10 @@ const RELAY_SITUATIONS: [(Situation, usize); 16] = [
     (Situation::MissedResponse, 100),
     (Situation::UnknownGroup, 100),
     (Situation::WaitForRoom, 100),
-    (Situation::WaitForGroup, 100),
+    (Situation::OtherGroup, 100),
+    (Situation::ConfirmedJobs, 100),
+    (Situation::RefusedJobs, 100),
+    (Situation::UnansweredJobs, 100),
     (Situation::PaddedAddresses, 100),
     (Situation::DroppedAnswer, 100),
     (Situation::RepeatedHandBack, 100),

@@ -2,13 +2,17 @@
 
 use crate::armed;
 use embedded_io_async::{ErrorType, Read};
+use kafka_view::events::{ChunkedEvents, Next};
 use kafka_view::messages::find_coordinator::{Coordinator, FindCoordinatorRequest, FindCoordinatorResponse};
 use kafka_view::messages::share_fetch::{
-    AcknowledgeType, AcknowledgementBatch, FetchPartition, FetchTopic, ShareFetchRequest,
+    AcknowledgeType, AcknowledgementBatch, FetchPartition, FetchTopic, ShareFetchRequest, ShareFetchResponseView,
 };
-use kafka_view::relay::{self, Memory, Observer, Relay, Report, RequestStep, ResponseStep};
+use kafka_view::records::BatchEvent;
+use kafka_view::relay::{
+    self, JobCounts, JobMemory, Memory, MessageHead, Observer, Relay, Report, RequestStep, ResponseStep, Tap,
+};
 use kafka_view::rewrite::Address;
-use kafka_view::{Str, frame};
+use kafka_view::{Str, Window, frame};
 use std::cell::Cell;
 use std::convert::Infallible;
 use std::future::{pending, poll_fn};
@@ -95,6 +99,55 @@ fn relays_a_response_that_is_larger_than_its_buffers() {
     assert_eq!(to_broker, request);
     assert_eq!(to_client, RESPONSE);
     assert_eq!((counts.ranges.get(), counts.rejected.get()), (1, 100));
+}
+
+/// Counts the records and the intact batches of ShareFetch responses.
+struct Records<'m> {
+    window: Window<'m>,
+    events: Option<ChunkedEvents<ShareFetchResponseView<'static>>>,
+    records: usize,
+    batches: usize,
+}
+
+impl Tap for Records<'_> {
+    fn begin(&mut self, head: &MessageHead<'_>) {
+        self.events = head.events(&mut self.window).map(ChunkedEvents::allow_large_records);
+    }
+
+    fn read(&mut self, piece: &[u8]) {
+        let result = self.events.as_mut().unwrap().feed(piece, &mut self.window, |_, next| match next {
+            Next::Records(Ok(BatchEvent::Record(_) | BatchEvent::LargeRecord { .. })) => self.records += 1,
+            Next::Records(Ok(BatchEvent::End)) => self.batches += 1,
+            _ => {}
+        });
+        assert_eq!(result, Ok(()));
+    }
+}
+
+#[test]
+fn a_tap_reads_records_while_jobs_are_counted() {
+    let request = share_fetch();
+    let mut to_client = vec![0; RESPONSE.len()];
+    let mut to_broker = vec![0; request.len()];
+    let mut buffer = [0; 64];
+    let mut tap = Records { window: Window::new(&mut buffer), events: None, records: 0, batches: 0 };
+    let sum = std::cell::RefCell::new(JobCounts::ZERO);
+    let count = |_: Option<Str<'_>>, counts: JobCounts| *sum.borrow_mut() += counts;
+    armed(|| {
+        let mut memory = Memory::<64, 64, 0>::with_sizes();
+        let mut job_memory = JobMemory::new();
+        let relay = Relay::with_taps(&mut memory, advertise, (), &mut tap).count_jobs(&mut job_memory, &count);
+        let client = (Peer { bytes: &request, is_late: false }, &mut to_client[..]);
+        let broker = (Peer { bytes: RESPONSE, is_late: true }, &mut to_broker[..]);
+        let mut run = pin!(relay.run(client, broker));
+        for _ in 0..2 {
+            assert!(run.as_mut().poll(&mut Context::from_waker(Waker::noop())).is_pending());
+        }
+    });
+    assert_eq!(to_client, RESPONSE);
+    assert!(tap.records == 8 && tap.batches > 0);
+    let sum = sum.take();
+    assert_eq!((sum.acquired, sum.accepted, sum.rejected, sum.in_doubt()), (8, 600, 100, 0));
 }
 
 /// Forwards one message through a half, and writes only one byte of each `Send`. `to` has room for all of them.

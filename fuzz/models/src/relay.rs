@@ -1,4 +1,5 @@
 //! Fuzzes the relay: on connections with random chunks and partial writes, it agrees with the views and the `Rewriter` on whole frames.
+//! Its taps get each byte once, and it confirms exactly the jobs that the broker has answered without an error.
 //!
 //! One slot serves all connections of an input, so each but the first also checks `reset`.
 
@@ -7,6 +8,7 @@ mod coverage;
 mod exchange;
 mod expected;
 mod frames;
+mod jobs;
 mod pipe;
 mod poll_loop;
 mod requests;
@@ -14,17 +16,19 @@ mod responses;
 mod seen;
 mod setup;
 mod slot;
+mod tapped;
 mod verdict;
 
 pub use coverage::{Coverage, Situation};
 
 use crate::Input;
 use connection::Connection;
-use kafka_view::relay::{Memory, ObservesRequests, Relay};
+use kafka_view::relay::{JobMemory, Memory, Relay, RequestObserver, ResponseObserver, Tap};
 use kafka_view::rewrite::Address;
 use seen::Log;
 use setup::Setup;
 use slot::{Advertise, Slot};
+use tapped::Recorder;
 
 const MAX_CONNECTIONS: usize = 4;
 
@@ -45,22 +49,21 @@ fn check_with<const REQUESTS: usize, const RESPONSES: usize, const OBSERVER: usi
 ) -> Coverage {
     let setup = Setup::new(memory, &mut input);
     let advertise: Advertise<'_> = &|address: Address<'_>| setup.advertise(address);
-    let request_log = Log::default();
-    let response_log = Log::default();
-    let relay = Relay::with_observer(memory, advertise, response_log.clone());
-    let Some(len) = setup.request_observer else {
-        return serve(Slot::new(relay, request_log, response_log), &setup, input);
+    let log = Log::default();
+    let recorder = Recorder::default();
+    let mut request_buffer = vec![0; setup.request_observer.unwrap_or(0)];
+    let mut response_buffer = vec![0; OBSERVER];
+    let request_tap: &mut dyn Tap = match setup.request_observer {
+        Some(_) => &mut (recorder.clone(), RequestObserver::new(&mut request_buffer, log.clone())),
+        None => &mut recorder.clone(),
     };
-    let mut buffer = vec![0; len];
-    let relay = relay.observe_requests(&mut buffer, request_log.clone());
-    serve(Slot::new(relay, request_log, response_log), &setup, input)
+    let response_tap: &mut dyn Tap = &mut (recorder.clone(), ResponseObserver::new(&mut response_buffer, log.clone()));
+    let mut job_memory = JobMemory::<{ jobs::BUFFER }, { jobs::PENDING }>::with_sizes();
+    let relay = Relay::with_taps(memory, advertise, request_tap, response_tap).count_jobs(&mut job_memory, &log);
+    serve(Slot::new(relay, log.clone(), recorder.clone()), &setup, input)
 }
 
-fn serve<R: ObservesRequests, const IN_FLIGHT: usize>(
-    mut slot: Slot<'_, R, IN_FLIGHT>,
-    setup: &Setup,
-    mut input: Input<'_>,
-) -> Coverage {
+fn serve<const IN_FLIGHT: usize>(mut slot: Slot<'_, IN_FLIGHT>, setup: &Setup, mut input: Input<'_>) -> Coverage {
     let mut coverage = Coverage::default();
     for _ in 0..MAX_CONNECTIONS {
         let connection = Connection::new(&mut input, setup);

@@ -79,8 +79,9 @@ fn long_ids_cost_the_group_and_then_the_reports() {
     let text = "x".repeat(600);
     let without_group = format!("none: {TOPIC}-9, 0 to 0 as 1");
     let missed = "cause: ObserverBufferTooSmall { size: 512 } }";
+    let hidden = "cause: Hidden(UnreadableHeader) }";
     for (group_len, client_len, end) in
-        [(256, 1, &*without_group), (1, 300, &without_group), (600, 1, missed), (1, 600, missed)]
+        [(256, 1, &*without_group), (100, 250, &without_group), (600, 1, missed), (1, 300, hidden)]
     {
         for asked in requests(&text[..group_len], &text[..client_len], &[batch(0, 0, &[1])]) {
             let mut slot = Slot::with(Memory::<300, 64, 64>::with_sizes());

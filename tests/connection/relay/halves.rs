@@ -7,8 +7,8 @@ use kafka_view::messages::find_coordinator::{Coordinator, FindCoordinatorRequest
 use kafka_view::messages::heartbeat::HeartbeatRequest;
 use kafka_view::messages::share_fetch::{AcquiredRecords, PartitionData, ShareFetchRequest};
 use kafka_view::relay::{
-    self, Memory, Observer, Relay, Report, RequestObserver, RequestStep, Requests, RequestsInFlight, ResponseStep,
-    Responses,
+    self, Memory, Observer, Relay, Report, RequestObserver, RequestStep, Requests, RequestsInFlight, ResponseObserver,
+    ResponseStep, Responses, Tap,
 };
 use kafka_view::rewrite::Address;
 use std::cell::RefCell;
@@ -17,7 +17,7 @@ use std::rc::Rc;
 
 /// Each report with its group.
 #[derive(Clone, Default)]
-struct Log(Rc<RefCell<Vec<String>>>);
+pub struct Log(Rc<RefCell<Vec<String>>>);
 
 impl Observer for Log {
     fn observe(&mut self, group_id: Option<Str<'_>>, report: Report<'_>) {
@@ -26,29 +26,39 @@ impl Observer for Log {
     }
 }
 
-type Advertise = fn(Address<'_>) -> Option<(&'static str, u16)>;
+pub type Advertise = fn(Address<'_>) -> Option<(&'static str, u16)>;
 
-pub struct Slot<const IN_FLIGHT: usize = 256> {
-    requests: Requests<'static, RequestObserver<'static, Log>>,
-    responses: Responses<'static, Advertise, Log>,
-    in_flight: RequestsInFlight<IN_FLIGHT>,
+pub struct Slot<'m, R = RequestObserver<'m, Log>, O = ResponseObserver<'m, Log>, const IN_FLIGHT: usize = 256> {
+    requests: Requests<'m, R>,
+    pub responses: Responses<'m, Advertise, O>,
+    pub in_flight: RequestsInFlight<IN_FLIGHT>,
     log: Log,
     /// The most bytes that a socket takes or returns at once.
     pub chunk_len: usize,
 }
 
-impl Slot {
+impl Slot<'static> {
     pub fn new() -> Self {
         Slot::with(Memory::new())
     }
 }
 
-impl<const IN_FLIGHT: usize> Slot<IN_FLIGHT> {
+impl<const IN_FLIGHT: usize> Slot<'static, RequestObserver<'static, Log>, ResponseObserver<'static, Log>, IN_FLIGHT> {
     pub fn with<const A: usize, const B: usize, const C: usize>(memory: Memory<A, B, C, IN_FLIGHT>) -> Self {
         let log = Log::default();
         let relay = Relay::with_observer(Box::leak(Box::new(memory)), advertise as Advertise, log.clone());
-        let (requests, responses, in_flight) = relay.observe_requests(vec![0; 512].leak(), log.clone()).split();
-        Slot { requests, responses, in_flight, log, chunk_len: 100 }
+        Slot { log: log.clone(), ..Slot::of(relay.observe_requests(vec![0; 512].leak(), log)) }
+    }
+}
+
+impl<'m, R: Tap, O: Tap, const IN_FLIGHT: usize> Slot<'m, R, O, IN_FLIGHT> {
+    pub fn of(relay: Relay<'m, Advertise, O, R, IN_FLIGHT>) -> Self {
+        let (requests, responses, in_flight) = relay.split();
+        Slot { requests, responses, in_flight, log: Log::default(), chunk_len: 100 }
+    }
+
+    pub fn reset(&mut self) {
+        relay::reset(&mut self.requests, &mut self.responses, &mut self.in_flight);
     }
 
     /// Returns what the broker gets once the client has sent these bytes.
@@ -171,7 +181,7 @@ fn a_slot_serves_a_new_connection_wherever_the_last_one_ended() {
         slot.requests.filled(0);
         slot.responses.filled(0);
         slot.reports();
-        relay::reset(&mut slot.requests, &mut slot.responses, &mut slot.in_flight);
+        slot.reset();
         assert_eq!(slot.request(&fetch(Some("new"))), fetch(Some("new")));
         assert_eq!(slot.respond(&answer), answer);
         assert_eq!(slot.reports(), ["new: acquired 3 to 4"]);
@@ -186,26 +196,21 @@ fn the_number_of_requests_in_flight_is_a_parameter() {
 }
 
 #[test]
-fn a_request_for_another_group_waits_for_the_last_response() {
-    let (offsets_asked, offsets) = offset_fetch(1, &[0]);
+fn a_request_for_another_group_passes_at_once_and_is_never_taken_for_it() {
+    let asked = ["a", "b", "a"].map(|group| fetch(Some(group))).concat();
     let mut slot = Slot::new();
-    assert_eq!(slot.request(&fetch(Some("a")).repeat(2)), fetch(Some("a")).repeat(2));
-    assert_eq!(slot.request(&[&offsets_asked[..], &fetch(Some("b"))].concat()), b"");
-    slot.respond(&fetched(0));
-    assert_eq!(slot.request(&[]), b"");
+    assert_eq!(slot.request(&asked), asked);
+    slot.respond(&fetched(0).repeat(2));
     // The table takes the next group while the last response is still passing.
     let large = fetched(20_000);
     slot.respond(&large[..10_000]);
-    assert_eq!(slot.request(&[]), offsets_asked);
-    slot.respond(&[&large[10_000..], &offsets].concat());
-    assert_eq!(slot.request(&[]), fetch(Some("b")));
-    slot.respond(&fetched(0));
-    let expected = ["a: acquired 3 to 4", "a: acquired 3 to 4", "x: group of 1, metadata of 0", "b: acquired 3 to 4"];
-    assert_eq!(slot.reports(), expected);
+    assert_eq!(slot.request(&fetch(Some("b"))), fetch(Some("b")));
+    slot.respond(&[&large[10_000..], &fetched(0)].concat());
+    assert_eq!(slot.reports(), ["a", "none", "a", "b"].map(|group| format!("{group}: acquired 3 to 4")));
 }
 
 #[test]
-fn a_group_that_cannot_be_remembered_never_waits() {
+fn a_group_that_cannot_be_remembered_is_none() {
     let long = "g".repeat(256);
     let asked = [Some("a"), None, Some(&long), Some("a")].map(fetch).concat();
     let mut slot = Slot::new();

@@ -1,6 +1,6 @@
 //! Drives a relay with a blocking thread for each direction. `benches/relay.rs` includes this file too.
 
-use kafka_view::relay::{Observer, ObservesRequests, Relay, RequestStep, ResponseStep};
+use kafka_view::relay::{Relay, RequestStep, ResponseStep, Tap};
 use kafka_view::rewrite::Address;
 use std::io::{Read, Write};
 use std::net::{Shutdown, TcpListener, TcpStream};
@@ -17,11 +17,8 @@ pub fn connected() -> (TcpStream, TcpStream) {
 }
 
 /// Relays until both peers have closed their connections.
-pub fn relay<A>(
-    mut client: &TcpStream,
-    mut broker: &TcpStream,
-    relay: Relay<'_, A, impl Observer, impl ObservesRequests + Send>,
-) where
+pub fn relay<A>(mut client: &TcpStream, mut broker: &TcpStream, relay: Relay<'_, A, impl Tap, impl Tap + Send>)
+where
     A: FnMut(Address<'_>) -> Option<(&'static str, u16)>,
 {
     let (mut requests, mut responses, in_flight) = relay.split();

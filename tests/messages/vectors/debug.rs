@@ -385,6 +385,8 @@ fn relay_types(text: Str<'_>, payload: &[u8]) -> Vec<(&'static str, Vec<String>)
     let mut buffer = payload.to_vec();
     let relay = Relay::new(&mut memory, |_| Some(("gateway", 1)), |_| {});
     let relay = relay.observe_requests(&mut buffer, |_: Report<'_>| {});
+    let mut job_memory = JobMemory::new();
+    let relay = relay.count_jobs(&mut job_memory, &|_: Option<Str<'_>>, _: JobCounts| {});
     let mut all = Vec::from(shown! { Relay: relay; });
     let (mut requests, mut responses, mut in_flight) = relay.split();
     requests.space()[..1000].copy_from_slice(&payload[..1000]);
@@ -406,7 +408,17 @@ fn relay_types(text: Str<'_>, payload: &[u8]) -> Vec<(&'static str, Vec<String>)
         RelayError: error;
         RunError: RunError::<(), ()>::Relay(error);
     });
-    all.extend(shown! { Memory: memory; });
+    let mut head = MessageHead::request(ApiKey::SHARE_FETCH, 1, payload.len());
+    head.group_id = Some(text);
+    all.extend(shown! {
+        Memory: memory;
+        JobMemory: job_memory;
+        JobCounts: JobCounts::ZERO;
+        MessageHead: head;
+        HiddenBody: HiddenBody::Secret;
+        RequestObserver: RequestObserver::new(&mut buffer, |_: Report<'_>| {});
+        ResponseObserver: ResponseObserver::new(&mut buffer, |_: Report<'_>| {});
+    });
     all
 }
 
@@ -501,8 +513,8 @@ fn public_types() -> BTreeSet<String> {
     /// Types that only the crate itself can name.
     const INTERNAL: [&str; 8] =
         ["Search", "RepeatSearch", "Reader", "Writer", "UnknownTags", "PartEnd", "PartReader", "FlatLayout"];
-    /// Only a part of `Requests`, whose output leaves it out. Other crates cannot get at one.
-    const OF_RELAYS: &str = "RequestObserver";
+    /// Only parts of a relay's halves, whose output leaves them out. Other crates cannot get at one.
+    const OF_RELAYS: [&str; 2] = ["AcknowledgementTap", "ConfirmationTap"];
     /// Needs the feature `embedded-io`. It holds a number, or the error of the socket.
     const OF_SOCKETS: &str = "IoError";
     fn sources(folder: &std::path::Path, all: &mut String) {
@@ -520,7 +532,7 @@ fn public_types() -> BTreeSet<String> {
         let name = line.strip_prefix("pub struct ").or_else(|| line.strip_prefix("pub enum "))?;
         name.split(|c: char| !c.is_alphanumeric()).next().filter(|name| !name.is_empty()).map(str::to_owned)
     });
-    let exempt = [&INTERNAL[..], &[OF_RELAYS, OF_SOCKETS]].concat();
+    let exempt = [&INTERNAL[..], &OF_RELAYS, &[OF_SOCKETS]].concat();
     declared.filter(|name| !exempt.contains(&name.as_str())).collect()
 }
 

@@ -38,7 +38,8 @@ impl Connection {
     pub fn new(input: &mut Input<'_>, setup: &Setup) -> Self {
         let [count, ending, point, seed] = input.chunk();
         let count = 1 + i32::from(count.wrapping_add(3) % 8);
-        let exchanges: Vec<_> = (0..count).map(|id| Exchange::new(input, id, setup)).collect();
+        let id_count = [count, 1, 2][usize::from(seed % 3)];
+        let exchanges: Vec<_> = (0..count).map(|index| Exchange::new(input, index, id_count, setup)).collect();
         let last = exchanges.last().unwrap();
         let part_of = |frame: &[u8]| 1 + (frame.len() - 1) * usize::from(point) / 256;
         let ending = match (ending % 8, &last.response) {

@@ -16,7 +16,13 @@ pub enum Situation {
     /// A share report comes without its group.
     UnknownGroup,
     WaitForRoom,
-    WaitForGroup,
+    /// A request is sent while one for another group is in flight.
+    OtherGroup,
+    ConfirmedJobs,
+    /// Jobs stay in doubt, because their response has an error.
+    RefusedJobs,
+    /// Jobs stay in doubt, because their connection ends.
+    UnansweredJobs,
     PaddedAddresses,
     /// The answer to a Produce request with `acks` 0 is dropped.
     DroppedAnswer,

@@ -5,6 +5,7 @@ use super::responses::{self, Response};
 use super::setup::Setup;
 use crate::{Body, BodyReader, Input};
 use kafka_view::ApiKey;
+use std::cell::Cell;
 use std::ops::RangeInclusive;
 
 /// The relay remembers no longer group ID or topic name.
@@ -28,8 +29,13 @@ const REQUEST_CHOICES: usize = 32;
 pub struct Exchange {
     pub api_key: ApiKey,
     pub version: i16,
-    /// The group that the relay has to remember for the response.
+    pub correlation_id: i32,
+    /// The group that the relay has to find in the request.
     pub group_id: Option<Vec<u8>>,
+    /// Whether no request for another group was in flight when this one began.
+    pub is_group_remembered: Cell<bool>,
+    /// Whether the job counter was sure to have room for the request then.
+    pub has_room: Cell<bool>,
     pub request: Request,
     /// `None` if the broker does not answer a Produce request, whose `acks` is always 0.
     pub response: Option<Response>,
@@ -37,17 +43,35 @@ pub struct Exchange {
 
 impl Exchange {
     /// Takes a part of the input. A short part gives a small response, so that some conversations are long.
-    pub fn new(input: &mut Input<'_>, correlation_id: i32, setup: &Setup) -> Self {
+    ///
+    /// The correlation IDs repeat after `id_count` requests.
+    pub fn new(input: &mut Input<'_>, index: i32, id_count: i32, setup: &Setup) -> Self {
         let [api, version, len] = input.chunk();
-        // Adding the correlation ID gives a run of zeros different APIs.
-        let (api_key, versions) = &APIS[(usize::from(api) + correlation_id as usize) % APIS.len()];
+        // Adding the index gives a run of zeros different APIs.
+        let (api_key, versions) = &APIS[(usize::from(api) + index as usize) % APIS.len()];
         let api_key = *api_key;
         let version = versions.start() + i16::from(version) % (versions.end() - versions.start() + 1);
+        // An answer to `acks` 0 would pass for the response to any request with its ID.
+        let correlation_id = if api_key == ApiKey::PRODUCE { 100 + index } else { index % id_count };
         let request = requests::generate(Input(input.take(REQUEST_CHOICES)), api_key, version, correlation_id);
         let response = responses::generate(Input(input.take(len.into())), api_key, version, correlation_id);
-        let mut exchange = Exchange { api_key, version, group_id: None, request, response };
+        let mut exchange = Exchange {
+            api_key,
+            version,
+            correlation_id,
+            group_id: None,
+            is_group_remembered: Cell::new(false),
+            has_room: Cell::new(false),
+            request,
+            response,
+        };
         exchange.group_id = exchange.group_within(setup.requests);
         exchange
+    }
+
+    /// The group that the response has to come with.
+    pub fn remembered_group(&self) -> Option<Vec<u8>> {
+        self.group_id.clone().filter(|_| self.is_group_remembered.get())
     }
 
     pub fn is_one_way(&self) -> bool {

@@ -53,30 +53,31 @@ pub fn in_batch(exchange: &Exchange, (partition, batch): &Batch<'_>) -> Vec<Obse
             start += run.len();
         }
     }
-    with_groups(exchange, seen)
+    with_groups(exchange, exchange.group_id.as_deref(), seen)
 }
 
 /// The reports that a response has to cause. `None` if it is invalid.
 pub fn in_response(exchange: &Exchange) -> Option<Vec<Observed>> {
+    let group_id = exchange.remembered_group();
     let seen = match exchange.api_key {
         ApiKey::SHARE_FETCH => in_share_fetch(&response(exchange)?),
         ApiKey::SHARE_ACKNOWLEDGE => in_share_acknowledge(&response(exchange)?),
-        ApiKey::OFFSET_FETCH if exchange.needs_group() && exchange.group_id.is_none() => {
-            vec![Seen::Missed(ApiKey::OFFSET_FETCH, MissCause::NameTooLong)]
+        ApiKey::OFFSET_FETCH if exchange.needs_group() && group_id.is_none() => {
+            vec![Seen::Missed(ApiKey::OFFSET_FETCH, MissCause::UnknownGroup)]
         }
-        ApiKey::OFFSET_FETCH => in_offset_fetch(&response(exchange)?, exchange.group_id.as_deref().unwrap_or_default()),
+        ApiKey::OFFSET_FETCH => in_offset_fetch(&response(exchange)?, group_id.as_deref().unwrap_or_default()),
         ApiKey::METADATA => in_metadata(&response(exchange)?),
         ApiKey::FIND_COORDINATOR => response::<FindCoordinatorResponseView<'_>>(exchange).map(|_| Vec::new())?,
         _ => Vec::new(),
     };
-    Some(with_groups(exchange, seen))
+    Some(with_groups(exchange, group_id.as_deref(), seen))
 }
 
-/// The group that a report has to come with.
-pub fn group_of(exchange: &Exchange, report: &Seen) -> Option<Vec<u8>> {
+/// The group that a report has to come with, if the head of its message has `group_id`.
+pub fn group_of(exchange: &Exchange, group_id: Option<&[u8]>, report: &Seen) -> Option<Vec<u8>> {
     match report {
         Seen::Committed { group_id, .. } | Seen::OffsetFetchFailed(group_id, _) => Some(group_id.clone()),
-        _ if exchange.is_share() => exchange.group_id.clone(),
+        _ if exchange.is_share() => group_id.map(<[u8]>::to_vec),
         _ => None,
     }
 }
@@ -93,8 +94,8 @@ pub fn longest_name(exchange: &Exchange) -> usize {
     lens.into_iter().max().unwrap_or(0)
 }
 
-fn with_groups(exchange: &Exchange, seen: Vec<Seen>) -> Vec<Observed> {
-    seen.into_iter().map(|report| Observed { group_id: group_of(exchange, &report), report }).collect()
+fn with_groups(exchange: &Exchange, group_id: Option<&[u8]>, seen: Vec<Seen>) -> Vec<Observed> {
+    seen.into_iter().map(|report| Observed { group_id: group_of(exchange, group_id, &report), report }).collect()
 }
 
 fn response<'a, V: Decode<'a>>(exchange: &'a Exchange) -> Option<V> {

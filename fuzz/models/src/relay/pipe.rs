@@ -1,18 +1,21 @@
 //! The two non-blocking sockets of one direction. They read in random chunks, and take random parts of a write.
 
 use super::coverage::{Coverage, Situation};
-use super::seen::{Log, Observed};
+use super::seen::{Counted, Log, Observed};
 use super::slot::{Half, Step};
+use super::tapped::{Recorder, Tapped};
 use std::collections::VecDeque;
 use std::io::Read;
 use std::mem;
 use test_support::rng::Rng;
 
-/// The bytes and the reports of one message.
+/// The bytes of one message, and what the taps have made of it.
 #[derive(Default)]
 pub struct Passed {
     pub frame: Vec<u8>,
     pub reports: Vec<Observed>,
+    pub counts: Vec<Counted>,
+    pub tapped: Tapped,
 }
 
 pub struct Pipe {
@@ -25,6 +28,7 @@ pub struct Pipe {
     pub current: Passed,
     handed_back: Vec<u8>,
     log: Log,
+    recorder: Recorder,
     rng: Rng,
     max_chunk: usize,
     has_partial_writes: bool,
@@ -33,7 +37,7 @@ pub struct Pipe {
 }
 
 impl Pipe {
-    pub fn new(log: Log, seed: u64) -> Self {
+    pub fn new(log: Log, recorder: Recorder, seed: u64) -> Self {
         let mut rng = Rng::new(seed);
         Pipe {
             unread: VecDeque::new(),
@@ -42,6 +46,7 @@ impl Pipe {
             current: Passed::default(),
             handed_back: Vec::new(),
             log,
+            recorder,
             max_chunk: [1, 7, 100, 100_000][rng.below(4)],
             has_partial_writes: !rng.one_in(4),
             reads_early: rng.one_in(2),
@@ -54,14 +59,25 @@ impl Pipe {
         self.unread.is_empty() && !self.is_closed
     }
 
+    /// Adds what the taps have done in the latest step to the current message. Returns whether they have done anything.
+    pub fn collect(&mut self) -> bool {
+        let (reports, counts) = self.log.take();
+        let tapped = self.recorder.take();
+        let has_calls = !reports.is_empty() || !counts.is_empty() || tapped != Tapped::default();
+        self.current.reports.extend(reports);
+        self.current.counts.extend(counts);
+        self.current.tapped.extend(tapped);
+        has_calls
+    }
+
     /// Does what the step asks for.
     pub fn follow(&mut self, step: &Step, half: &mut dyn Half, coverage: &mut Coverage) {
-        let reports = self.log.take();
+        let has_calls = self.collect();
         let handed_back = mem::take(&mut self.handed_back);
         let is_repeated = !handed_back.is_empty();
         if is_repeated {
             assert_eq!(*step, Step::Send(handed_back), "the bytes that were handed back do not come next");
-            assert_eq!(reports, [], "a report comes with bytes that were handed back");
+            assert!(!has_calls, "a tap runs for bytes that were handed back");
         }
         match step {
             Step::Receive => {
@@ -73,12 +89,11 @@ impl Pipe {
                 coverage.add_if(is_repeated && !self.handed_back.is_empty(), Situation::RepeatedHandBack);
             }
             Step::Flush => {
-                assert_eq!(reports, [], "a report comes after the end of its message");
+                assert!(!has_calls, "a tap runs after the end of its message");
                 self.passed.push(mem::take(&mut self.current));
             }
             Step::Wait | Step::Closed => {}
         }
-        self.current.reports.extend(reports);
         self.read_early(half);
     }
 

@@ -3,9 +3,10 @@
 use super::connection::{Connection, Ending};
 use super::coverage::{Coverage, Situation};
 use super::exchange::Exchange;
+use super::jobs;
 use super::pipe::Pipe;
 use super::slot::{Slot, Step};
-use kafka_view::relay::{ObservesRequests, RelayError};
+use kafka_view::relay::RelayError;
 use test_support::rng::Rng;
 
 /// No connection needs so many turns, even with one byte in each.
@@ -38,23 +39,23 @@ impl End {
     }
 }
 
-pub fn run<R: ObservesRequests, const IN_FLIGHT: usize>(
-    slot: &mut Slot<'_, R, IN_FLIGHT>,
+pub fn run<const IN_FLIGHT: usize>(
+    slot: &mut Slot<'_, IN_FLIGHT>,
     connection: &Connection,
     coverage: &mut Coverage,
 ) -> Outcome {
-    let mut requests = Pipe::new(slot.request_log.clone(), connection.seed + 1);
+    let mut requests = Pipe::new(slot.log.clone(), slot.recorder.clone(), connection.seed + 1);
     requests.unread = connection.client_bytes().into();
     requests.is_closed = true;
-    let responses = Pipe::new(slot.response_log.clone(), connection.seed + 2);
+    let responses = Pipe::new(slot.log.clone(), slot.recorder.clone(), connection.seed + 2);
     let mut poll_loop =
         PollLoop { slot, connection, coverage, requests, responses, begun: 0, asked: 0, matched: 0, is_waiting: false };
     let end = poll_loop.run();
     Outcome { requests: poll_loop.requests, responses: poll_loop.responses, end }
 }
 
-struct PollLoop<'l, 'm, R, const IN_FLIGHT: usize> {
-    slot: &'l mut Slot<'m, R, IN_FLIGHT>,
+struct PollLoop<'l, 'm, const IN_FLIGHT: usize> {
+    slot: &'l mut Slot<'m, IN_FLIGHT>,
     connection: &'l Connection,
     coverage: &'l mut Coverage,
     requests: Pipe,
@@ -69,7 +70,7 @@ struct PollLoop<'l, 'm, R, const IN_FLIGHT: usize> {
     is_waiting: bool,
 }
 
-impl<R: ObservesRequests, const IN_FLIGHT: usize> PollLoop<'_, '_, R, IN_FLIGHT> {
+impl<const IN_FLIGHT: usize> PollLoop<'_, '_, IN_FLIGHT> {
     fn run(&mut self) -> End {
         let mut rng = Rng::new(self.connection.seed);
         // Some brokers are slow, so that the table fills.
@@ -82,6 +83,7 @@ impl<R: ObservesRequests, const IN_FLIGHT: usize> PollLoop<'_, '_, R, IN_FLIGHT>
             let is_idle = self.responses.is_closed || self.is_waiting && !rng.one_in(8);
             if !is_idle && !rng.one_in(turns_of_client) {
                 if let Err(error) = self.turn_of_requests() {
+                    self.requests.collect();
                     return End::RequestFailed(error);
                 }
                 continue;
@@ -89,7 +91,10 @@ impl<R: ObservesRequests, const IN_FLIGHT: usize> PollLoop<'_, '_, R, IN_FLIGHT>
             match self.turn_of_responses() {
                 Ok(Step::Closed) => return End::Closed,
                 Ok(_) => {}
-                Err(error) => return End::ResponseFailed(error),
+                Err(error) => {
+                    self.responses.collect();
+                    return End::ResponseFailed(error);
+                }
             }
         }
         panic!("the relay makes no progress");
@@ -100,12 +105,14 @@ impl<R: ObservesRequests, const IN_FLIGHT: usize> PollLoop<'_, '_, R, IN_FLIGHT>
         self.is_waiting = step == Step::Wait;
         match step {
             Step::Send(_) if self.begun == self.requests.passed.len() => {
-                assert_eq!(self.reason_to_wait(), None, "a request does not wait");
+                assert!(!self.has_to_wait(), "a request does not wait");
+                self.note_what_is_remembered();
                 self.begun += 1;
             }
             Step::Wait => {
                 assert_eq!(self.begun, self.requests.passed.len(), "a request waits after its first byte");
-                self.coverage.add(self.reason_to_wait().expect("a request waits without a reason"));
+                assert!(self.has_to_wait(), "a request waits without a reason");
+                self.coverage.add(Situation::WaitForRoom);
             }
             Step::Closed => {
                 self.responses.unread.extend(self.connection.last_broker_bytes());
@@ -139,16 +146,23 @@ impl<R: ObservesRequests, const IN_FLIGHT: usize> PollLoop<'_, '_, R, IN_FLIGHT>
         Ok(step)
     }
 
-    /// Why the next request has to wait, if it does.
-    fn reason_to_wait(&self) -> Option<Situation> {
-        let (begun, later) = self.connection.exchanges.split_at(self.begun);
-        let next = &later[0];
-        let unanswered = begun.iter().filter(|exchange| exchange.response.is_some()).skip(self.matched);
-        let in_flight: Vec<&Exchange> = unanswered.filter(|exchange| !exchange.is_one_way()).collect();
-        let mut groups = in_flight.iter().filter_map(|exchange| exchange.group_id.as_ref());
-        if next.group_id.as_ref().is_some_and(|group_id| groups.any(|other| other != group_id)) {
-            return Some(Situation::WaitForGroup);
-        }
-        (in_flight.len() == IN_FLIGHT && !next.is_one_way()).then_some(Situation::WaitForRoom)
+    fn in_flight(&self) -> impl Iterator<Item = &Exchange> {
+        let begun = self.connection.exchanges[..self.begun].iter();
+        let unanswered = begun.filter(|exchange| exchange.response.is_some()).skip(self.matched);
+        unanswered.filter(|exchange| !exchange.is_one_way())
+    }
+
+    fn has_to_wait(&self) -> bool {
+        self.in_flight().count() == IN_FLIGHT && !self.connection.exchanges[self.begun].is_one_way()
+    }
+
+    /// Notes what the relay has to remember of the request that begins.
+    fn note_what_is_remembered(&mut self) {
+        let next = &self.connection.exchanges[self.begun];
+        let remembered = self.in_flight().find_map(Exchange::remembered_group);
+        let has_other_group = remembered.is_some() && next.group_id.is_some() && remembered != next.group_id;
+        next.is_group_remembered.set(!has_other_group);
+        next.has_room.set(self.in_flight().filter(|exchange| exchange.is_share()).count() < jobs::PENDING);
+        self.coverage.add_if(has_other_group, Situation::OtherGroup);
     }
 }

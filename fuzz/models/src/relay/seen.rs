@@ -1,23 +1,32 @@
-//! Reports that own their data, and an observer that collects them.
+//! Reports that own their data, and a log that collects them.
 
-use kafka_view::relay::{MissCause, Observer, Report};
+use kafka_view::relay::{JobCounter, JobCounts, MissCause, Observer, Report};
 use kafka_view::{ApiKey, ErrorCode, Str, Uuid};
 use std::cell::RefCell;
 use std::rc::Rc;
 
-/// Collects the reports of one direction. Its clones share them.
+/// Collects the reports and the counts since the latest step. Its clones share them.
 #[derive(Clone, Default)]
-pub struct Log(Rc<RefCell<Vec<Observed>>>);
+pub struct Log(Rc<RefCell<(Vec<Observed>, Vec<Counted>)>>);
+
+/// Counts with their group.
+pub type Counted = (Option<Vec<u8>>, JobCounts);
 
 impl Log {
-    pub fn take(&self) -> Vec<Observed> {
+    pub fn take(&self) -> (Vec<Observed>, Vec<Counted>) {
         self.0.take()
     }
 }
 
 impl Observer for Log {
     fn observe(&mut self, group_id: Option<Str<'_>>, report: Report<'_>) {
-        self.0.borrow_mut().push(Observed { group_id: group_id.map(owned), report: report.into() });
+        self.0.borrow_mut().0.push(Observed { group_id: group_id.map(owned), report: report.into() });
+    }
+}
+
+impl JobCounter for Log {
+    fn add(&self, group_id: Option<Str<'_>>, counts: JobCounts) {
+        self.0.borrow_mut().1.push((group_id.map(owned), counts));
     }
 }
 

@@ -1,19 +1,24 @@
 //! Keeps the parts of a relay in a struct, as firmware does, and gives both halves one interface.
 
 use super::seen::Log;
+use super::tapped::Recorder;
 use kafka_view::relay::{
-    self, ObservesRequests, Relay, RelayError, RequestStep, Requests, RequestsInFlight, ResponseStep, Responses,
+    self, AcknowledgementTap, ConfirmationTap, Relay, RelayError, RequestStep, Requests, RequestsInFlight,
+    ResponseStep, Responses, Tap,
 };
 use kafka_view::rewrite::Address;
 
 pub type Advertise<'m> = &'m dyn Fn(Address<'_>) -> Option<(&'static str, u16)>;
 
-pub struct Slot<'m, R, const IN_FLIGHT: usize> {
-    pub requests: Requests<'m, R>,
-    pub responses: Responses<'m, Advertise<'m>, Log>,
+type RequestTaps<'m> = (&'m mut dyn Tap, AcknowledgementTap<'m, Log>);
+type ResponseTaps<'m> = (&'m mut dyn Tap, ConfirmationTap<'m, Log>);
+
+pub struct Slot<'m, const IN_FLIGHT: usize> {
+    pub requests: Requests<'m, RequestTaps<'m>>,
+    pub responses: Responses<'m, Advertise<'m>, ResponseTaps<'m>>,
     in_flight: RequestsInFlight<IN_FLIGHT>,
-    pub request_log: Log,
-    pub response_log: Log,
+    pub log: Log,
+    pub recorder: Recorder,
 }
 
 /// A step of either half.
@@ -26,11 +31,15 @@ pub enum Step {
     Closed,
 }
 
-impl<'m, R: ObservesRequests, const IN_FLIGHT: usize> Slot<'m, R, IN_FLIGHT> {
-    /// The logs are those of the relay's observers.
-    pub fn new(relay: Relay<'m, Advertise<'m>, Log, R, IN_FLIGHT>, request_log: Log, response_log: Log) -> Self {
+impl<'m, const IN_FLIGHT: usize> Slot<'m, IN_FLIGHT> {
+    /// The log and the recorder are those of the relay's taps.
+    pub fn new(
+        relay: Relay<'m, Advertise<'m>, ResponseTaps<'m>, RequestTaps<'m>, IN_FLIGHT>,
+        log: Log,
+        recorder: Recorder,
+    ) -> Self {
         let (requests, responses, in_flight) = relay.split();
-        Slot { requests, responses, in_flight, request_log, response_log }
+        Slot { requests, responses, in_flight, log, recorder }
     }
 
     pub fn reset(&mut self) {
@@ -69,7 +78,7 @@ pub trait Half {
     fn unsent(&mut self, len: usize);
 }
 
-impl<R: ObservesRequests> Half for Requests<'_, R> {
+impl Half for Requests<'_, RequestTaps<'_>> {
     fn space(&mut self) -> &mut [u8] {
         Requests::space(self)
     }
@@ -83,7 +92,7 @@ impl<R: ObservesRequests> Half for Requests<'_, R> {
     }
 }
 
-impl Half for Responses<'_, Advertise<'_>, Log> {
+impl Half for Responses<'_, Advertise<'_>, ResponseTaps<'_>> {
     fn space(&mut self) -> &mut [u8] {
         Responses::space(self)
     }

@@ -7,7 +7,7 @@ use super::pipe::Passed;
 use super::poll_loop::{End, Outcome};
 use super::seen::{Observed, Seen};
 use super::setup::Setup;
-use super::{expected, frames};
+use super::{expected, frames, jobs};
 use kafka_view::ApiKey;
 use kafka_view::relay::{MissCause, Peer, RelayError};
 
@@ -27,12 +27,29 @@ pub fn check(connection: &Connection, outcome: &Outcome, setup: &Setup, coverage
     }
     assert!(responses.all(|stray| stray.frame.is_empty() && stray.reports.is_empty()));
     check_end(connection, outcome, setup);
+    check_taps(connection, outcome, coverage);
+}
+
+/// Checks the heads, the pieces and the counts of each message, including those that the end of the connection has cut off.
+fn check_taps(connection: &Connection, outcome: &Outcome, coverage: &mut Coverage) {
+    let requests = outcome.requests.passed.iter().chain([&outcome.requests.current]);
+    let ended_responses = outcome.responses.passed.iter().map(|passed| (passed, true));
+    let mut responses = ended_responses.chain([(&outcome.responses.current, false)]);
+    for (exchange, request) in connection.exchanges.iter().zip(requests) {
+        request.tapped.check_request(exchange, request.frame.len());
+        let response = exchange.response.as_ref().and_then(|_| responses.next());
+        if let Some((response, has_ended)) = response {
+            response.tapped.check_response(exchange, has_ended);
+        }
+        jobs::check(exchange, request, response, coverage);
+    }
+    assert!(responses.all(|(stray, _)| stray.counts.is_empty()));
 }
 
 fn check_request(exchange: &Exchange, passed: &Passed, setup: &Setup, coverage: &mut Coverage) {
     assert_eq!(passed.frame, frames::request(exchange));
     let Some(size) = setup.request_observer else { return };
-    let (reports, miss) = split_miss(exchange, &passed.reports);
+    let (reports, miss) = split_miss(exchange, exchange.group_id.as_deref(), &passed.reports);
     let Some(batches) = expected::batches(exchange) else {
         // The observer stops before the forgotten topics of a ShareFetch, where the damage may be.
         assert!(miss.is_some() || exchange.api_key == ApiKey::SHARE_FETCH, "an invalid request is not missed");
@@ -57,7 +74,7 @@ fn check_response(exchange: &Exchange, passed: &Passed, setup: &Setup, coverage:
     if let Some((prefix, content)) = passed.frame.split_first_chunk() {
         assert_eq!(u32::from_be_bytes(*prefix) as usize, content.len());
     }
-    let (reports, miss) = split_miss(exchange, &passed.reports);
+    let (reports, miss) = split_miss(exchange, exchange.remembered_group().as_deref(), &passed.reports);
     let Some(expected) = expected::in_response(exchange) else {
         let is_observed = exchange.api_key != ApiKey::FIND_COORDINATOR;
         assert_eq!(miss.is_some(), is_observed, "an invalid response is not missed");
@@ -84,11 +101,15 @@ fn check_response(exchange: &Exchange, passed: &Passed, setup: &Setup, coverage:
 }
 
 /// Splits off a final `Missed`, after it has checked the API and the group of that report.
-fn split_miss<'r>(exchange: &Exchange, reports: &'r [Observed]) -> (&'r [Observed], Option<MissCause>) {
+fn split_miss<'r>(
+    exchange: &Exchange,
+    group_id: Option<&[u8]>,
+    reports: &'r [Observed],
+) -> (&'r [Observed], Option<MissCause>) {
     let [earlier @ .., last] = reports else { return (reports, None) };
     let Seen::Missed(api_key, cause) = last.report else { return (reports, None) };
     assert_eq!(api_key, exchange.api_key);
-    assert_eq!(last.group_id, expected::group_of(exchange, &last.report));
+    assert_eq!(last.group_id, expected::group_of(exchange, group_id, &last.report));
     (earlier, Some(cause))
 }
 

@@ -1,0 +1,309 @@
+//! Taps get each message's head and body, and read records from its pieces.
+
+use super::halves::{Advertise, Slot};
+use super::{advertise, request, response, share_fetch_request, share_fetch_response};
+use kafka_view::compression::{Codec, Decompressor};
+use kafka_view::events::{ChunkedEvents, EventOf, Next};
+use kafka_view::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
+use kafka_view::messages::heartbeat::HeartbeatRequest;
+use kafka_view::messages::produce::{PartitionProduceData, ProduceRequest, ProduceRequestView, TopicProduceData};
+use kafka_view::messages::sasl_authenticate::{SaslAuthenticateRequest, SaslAuthenticateResponse};
+use kafka_view::messages::sasl_handshake::{SaslHandshakeRequest, SaslHandshakeResponse};
+use kafka_view::records::{BatchEvent, BatchSettings, NewRecord, RecordBatchBuilder, RecordHeader};
+use kafka_view::relay::{Memory, MessageHead, Observer, Relay, RelayError, Report, ResponseObserver, Tap};
+use kafka_view::relay::{Peer, RequestStep, ResponseStep};
+use kafka_view::{ApiKey, Encode, ReadError, Str, Window, frame};
+use std::cell::{OnceCell, RefCell};
+use test_support::content::{CODECS, content};
+use test_support::rng::Rng;
+
+type Produce = ProduceRequestView<'static>;
+
+/// Logs each head, and the length of each piece.
+struct Calls<'l>(&'l RefCell<Vec<String>>);
+
+impl Tap for Calls<'_> {
+    fn begin(&mut self, head: &MessageHead<'_>) {
+        self.0.borrow_mut().push(format!("{:?} {} {:?}", head.kind, head.api_key, head.body_len));
+    }
+
+    fn read(&mut self, piece: &[u8]) {
+        self.0.borrow_mut().push(piece.len().to_string());
+    }
+
+    fn reset(&mut self) {
+        self.0.borrow_mut().push("reset".into());
+    }
+}
+
+/// The calls of both taps for exchanges that have to pass unchanged.
+fn calls(exchanges: &[(&[u8], &[u8])]) -> Vec<String> {
+    let log = RefCell::default();
+    let mut memory = Memory::<64, 256, 0>::with_sizes();
+    let mut slot = Slot::of(Relay::with_taps(&mut memory, advertise as Advertise, Calls(&log), Calls(&log)));
+    for (asked, answer) in exchanges {
+        assert!(slot.request(asked) == *asked && slot.respond(answer) == *answer);
+    }
+    log.take()
+}
+
+#[test]
+fn credentials_are_hidden_in_both_directions() {
+    let auth_bytes = b"\0user\0secret"[..].into();
+    for version in 0..=2 {
+        let asked = request(&SaslAuthenticateRequest { auth_bytes, ..Default::default() }, version);
+        let answer = response(&SaslAuthenticateResponse { auth_bytes, ..Default::default() }, version);
+        let expected = ["Request SaslAuthenticate Err(Secret)", "Response SaslAuthenticate Err(Secret)"];
+        assert_eq!(calls(&[(&asked, &answer)]), expected);
+    }
+}
+
+#[test]
+fn bare_tokens_cause_no_call() {
+    let handshake =
+        (&request(&SaslHandshakeRequest::default(), 0)[..], &response(&SaslHandshakeResponse::default(), 0)[..]);
+    let token = b"\0\0\0\x0c\0user\0secret";
+    assert_eq!(calls(&[handshake, (token, token)]), calls(&[handshake]));
+}
+
+#[test]
+fn a_header_that_does_not_fit_hides_its_body() {
+    let mut asked = Vec::new();
+    frame::append_request(&HeartbeatRequest::default(), 4, 5, Some("c".repeat(60)[..].into()), &mut asked).unwrap();
+    assert_eq!(calls(&[(&asked, &[])]), ["Request Heartbeat Err(UnreadableHeader)"]);
+}
+
+#[test]
+fn an_empty_body_is_one_empty_piece() {
+    let asked = request(&ApiVersionsRequest::default(), 0);
+    let answer = response(&ApiVersionsResponse::default(), 0);
+    assert_eq!(calls(&[(&asked, &answer)]), ["Request ApiVersions Ok(0)", "0", "Response ApiVersions Ok(6)", "6"]);
+}
+
+#[test]
+fn a_tap_learns_which_response_was_cut_off() {
+    let answer = share_fetch_response(0, &[]);
+    for len in 1..answer.len() {
+        let log = RefCell::default();
+        let mut memory = Memory::new();
+        let mut slot = Slot::of(Relay::with_taps(&mut memory, advertise as Advertise, (), Calls(&log)));
+        slot.request(&share_fetch_request());
+        slot.respond(&answer[..len]);
+        slot.responses.filled(0);
+        let error = (0..3).find_map(|_| slot.responses.next(|| &mut slot.in_flight).err());
+        assert_eq!(error, Some(RelayError::Truncated(Peer::Broker)));
+        let has_header = len >= 9;
+        assert_eq!(log.take().iter().any(|call| call.starts_with("Response ShareFetch")), has_header, "{len}");
+    }
+}
+
+#[test]
+fn a_pair_is_both_taps() {
+    let log = RefCell::default();
+    let mut memory = Memory::new();
+    let mut second = Calls(&log);
+    let mut slot = Slot::of(Relay::with_taps(&mut memory, advertise as Advertise, (Calls(&log), &mut second), ()));
+    slot.request(&request(&ApiVersionsRequest::default(), 0));
+    slot.reset();
+    assert_eq!(log.take(), ["Request ApiVersions Ok(0)", "Request ApiVersions Ok(0)", "0", "0", "reset", "reset"]);
+}
+
+#[test]
+fn no_tap_runs_under_the_lock() {
+    struct Unlocked<'c>(&'c dyn Fn());
+
+    impl Tap for Unlocked<'_> {
+        fn begin(&mut self, _: &MessageHead<'_>) {
+            self.0();
+        }
+
+        fn read(&mut self, _: &[u8]) {
+            self.0();
+        }
+    }
+
+    let shared = OnceCell::<RefCell<_>>::new();
+    let unlocked = RefCell::new(Vec::new());
+    let check = || unlocked.borrow_mut().push(shared.get().unwrap().try_borrow_mut().is_ok());
+    let mut memory = Memory::new();
+    let (mut requests, mut responses, in_flight) =
+        Relay::with_taps(&mut memory, advertise, Unlocked(&check), Unlocked(&check)).split();
+    let in_flight = shared.get_or_init(|| RefCell::new(in_flight));
+    let versions = (request(&ApiVersionsRequest::default(), 0), response(&ApiVersionsResponse::default(), 0));
+    for (asked, answer) in [versions, (share_fetch_request(), share_fetch_response(0, &[]))] {
+        requests.space()[..asked.len()].copy_from_slice(&asked);
+        requests.filled(asked.len());
+        while requests.next(|| in_flight.borrow_mut()).unwrap() != RequestStep::Flush {}
+        responses.space()[..answer.len()].copy_from_slice(&answer);
+        responses.filled(answer.len());
+        while responses.next(|| in_flight.borrow_mut()).unwrap() != ResponseStep::Flush {}
+    }
+    assert_eq!(unlocked.take(), [true; 8]);
+}
+
+#[test]
+fn an_observer_gets_only_the_apis_that_it_wants() {
+    struct Topics<'l>(&'l mut Vec<String>);
+
+    impl Observer for Topics<'_> {
+        fn observe(&mut self, _: Option<Str<'_>>, report: Report<'_>) {
+            self.0.push(format!("{report:?}"));
+        }
+
+        fn wants(api_key: ApiKey) -> bool {
+            api_key == ApiKey::METADATA
+        }
+    }
+
+    let mut reports = Vec::new();
+    let mut buffer = [0; 64];
+    let mut tap = ResponseObserver::new(&mut buffer, Topics(&mut reports));
+    for api_key in [ApiKey::SHARE_FETCH, ApiKey::SHARE_ACKNOWLEDGE, ApiKey::OFFSET_FETCH, ApiKey::METADATA] {
+        tap.begin(&MessageHead::response(api_key, 1, 0));
+        tap.read(&[]);
+    }
+    assert!(matches!(&reports[..], [only] if only.starts_with("Missed { api_key: ApiKey(3 Metadata)")), "{reports:?}");
+}
+
+/// A batch of up to 20 records, of which some exceed a small window.
+fn batch(rng: &mut Rng, codec: Codec) -> Vec<u8> {
+    let text = content("text", 1000);
+    let headers = [RecordHeader::new("h", Some(b"v"))];
+    let mut buffer = vec![0; 30_000];
+    let mut builder = RecordBatchBuilder::new(&mut buffer, BatchSettings::default()).unwrap();
+    for _ in 0..=rng.below(20) {
+        let most = if rng.one_in(5) { 1000 } else { 100 };
+        let (key, value) = (text.get(..rng.below(9)), text.get(..rng.below(most)));
+        builder.push(&NewRecord { key, value, headers: headers[..rng.below(2)].into(), ..Default::default() }).unwrap();
+    }
+    let mut compressed = vec![0; 60_000];
+    let len = builder.finish().unwrap().compress(codec, &mut compressed).unwrap().size();
+    compressed[..len].to_vec()
+}
+
+fn produce(records: &[u8]) -> Vec<u8> {
+    let partition = |index| PartitionProduceData { index, records: Some(records.into()), ..Default::default() };
+    let partitions = [partition(0), partition(1)];
+    let topics = [TopicProduceData { name: "t".into(), partition_data: (&partitions).into(), ..Default::default() }];
+    let mut body = vec![0; 2 * records.len() + 100];
+    let len = ProduceRequest::new(&topics).encode(9, &mut body).unwrap();
+    body[..len].to_vec()
+}
+
+/// The events of a message. Where the pieces of a large record end depends on the chunks, so they are joined.
+#[derive(Debug, Default, PartialEq)]
+struct Transcript {
+    events: Vec<String>,
+    content: Vec<u8>,
+}
+
+impl Transcript {
+    fn add(&mut self, next: Result<Next<'_, EventOf<'_, Produce>>, ReadError>) {
+        let event = match next {
+            Ok(Next::Records(Ok(BatchEvent::Piece { bytes, .. }))) => return self.content.extend(bytes),
+            Ok(Next::Records(Ok(BatchEvent::Record(record)))) => {
+                self.content.extend(record.value.unwrap_or_default());
+                format!("record {} {:?} {}", record.offset, record.key, record.headers.len())
+            }
+            // How much an item needs is known only as far as it has arrived.
+            Ok(Next::Records(Err(ReadError::WindowTooSmall { .. }))) | Err(ReadError::WindowTooSmall { .. }) => {
+                "too large".into()
+            }
+            other => format!("{other:?}"),
+        };
+        self.events.push(event);
+    }
+
+    fn count(&self, pattern: &str) -> usize {
+        self.events.iter().filter(|event| event.contains(pattern)).count()
+    }
+}
+
+/// Reads a body with `next_with`, through a window that is always filled up.
+fn by_next(mut events: ChunkedEvents<Produce>, mut body: &[u8], window_len: usize) -> Transcript {
+    let (mut buffer, mut memory) = (vec![0; window_len], vec![0; 100_000]);
+    let mut window = Window::new(&mut buffer);
+    let mut decompressor = Decompressor::new(&mut memory, 1 << 20);
+    let mut transcript = Transcript::default();
+    loop {
+        match events.next_with(&mut window, &mut decompressor) {
+            Ok(Next::More) => {
+                let len = std::io::Read::read(&mut body, window.space()).unwrap();
+                window.filled(len);
+            }
+            last @ (Ok(Next::End) | Err(_)) => {
+                transcript.add(last);
+                return transcript;
+            }
+            next => transcript.add(next),
+        }
+    }
+}
+
+fn by_feed(mut events: ChunkedEvents<Produce>, mut body: &[u8], window_len: usize, rng: &mut Rng) -> Transcript {
+    let (mut buffer, mut memory) = (vec![0; window_len], vec![0; 100_000]);
+    let mut window = Window::new(&mut buffer);
+    let mut decompressor = Decompressor::new(&mut memory, 1 << 20);
+    let mut transcript = Transcript::default();
+    let most = [3, 70, 700, 100_000][rng.below(4)];
+    while !body.is_empty() {
+        let piece = body.split_off(..body.len().min(rng.below(most))).unwrap();
+        if let Err(error) = events.feed_with(piece, &mut window, &mut decompressor, |_, next| transcript.add(Ok(next)))
+        {
+            transcript.add(Err(error));
+        }
+    }
+    transcript
+}
+
+#[test]
+fn feeding_gives_the_events_of_next_wherever_the_pieces_end() {
+    let mut rng = Rng::new(1);
+    let mut all = Transcript::default();
+    for case in 0..600 {
+        let codec = if rng.one_in(2) { Codec::None } else { CODECS[case % CODECS.len()] };
+        let mut body = produce(&[batch(&mut rng, codec), batch(&mut rng, Codec::None)].concat());
+        if rng.one_in(3) {
+            let most = if rng.one_in(3) { 20 } else { body.len() };
+            body[rng.below(most)] ^= 1 << rng.below(8);
+        }
+        let window_len = [0, 5, 61, 300, 2000, 20_000][rng.below(6)];
+        let events = ChunkedEvents::<Produce>::new(body.len(), 9).unwrap();
+        let events = if rng.one_in(2) { events.allow_large_records() } else { events };
+        let expected = by_next(events.clone(), &body, window_len);
+        assert_eq!(by_feed(events, &body, window_len, &mut rng), expected, "case {case}");
+        all.events.extend(expected.events);
+    }
+    let counts = ["record ", "LargeRecord", "CrcMismatch", "too large", "Ok(End)"].map(|pattern| all.count(pattern));
+    assert!(counts.iter().all(|count| *count > 30), "{counts:?}");
+}
+
+#[test]
+fn only_what_spans_two_pieces_is_copied() {
+    let mut rng = Rng::new(2);
+    let records: Vec<_> = (0..100).flat_map(|_| batch(&mut rng, Codec::None)).collect();
+    let body = produce(&records);
+    let mut buffer = [0; 2000];
+    let mut window = Window::new(&mut buffer);
+    let mut events = MessageHead::request(ApiKey::PRODUCE, 9, body.len()).events::<Produce>(&mut window).unwrap();
+    let (mut in_place, mut copied) = (0, 0);
+    for piece in body.chunks(8192) {
+        let result = events.feed(piece, &mut window, |_, next| {
+            if let Next::Records(Ok(BatchEvent::Record(record))) = next {
+                let is_in_piece = piece.as_ptr_range().contains(&record.value.unwrap().as_ptr());
+                *(if is_in_piece { &mut in_place } else { &mut copied }) += 1;
+            }
+        });
+        assert_eq!(result, Ok(()));
+    }
+    assert!(copied > 0 && in_place > 10 * copied, "{in_place} {copied}");
+}
+
+#[test]
+fn a_head_has_a_reader_only_for_its_own_message() {
+    let mut window = Window::new(&mut []);
+    let mut has_reader = |head: MessageHead<'_>| head.events::<Produce>(&mut window).is_some();
+    assert!(has_reader(MessageHead::request(ApiKey::PRODUCE, 9, 1)));
+    assert!(!has_reader(MessageHead::response(ApiKey::PRODUCE, 9, 1)));
+    assert!(!has_reader(MessageHead::request(ApiKey::FETCH, 9, 1)));
+}
