@@ -6,14 +6,19 @@
 #[path = "../tests/connection/relay/threads.rs"]
 mod threads;
 
+use kafka_view::events::{ChunkedEvents, Next};
 use kafka_view::messages::share_fetch::{
     AcknowledgementBatch, AcquiredRecords, FetchPartition, FetchTopic, PartitionData, ShareFetchRequest,
-    ShareFetchResponse, ShareFetchableTopicResponse,
+    ShareFetchResponse, ShareFetchResponseView, ShareFetchableTopicResponse,
 };
-use kafka_view::relay::{Memory, Relay, Report};
-use kafka_view::{Uuid, frame};
+use kafka_view::records::{BatchEvent, BatchSettings, NewRecord, RecordBatchBuilder};
+use kafka_view::relay::{JobCounts, JobMemory, Memory, MessageHead, Relay, Report, Tap};
+use kafka_view::rewrite::Address;
+use kafka_view::{Str, Uuid, Window, frame};
+use std::hint::black_box;
 use std::io::{Read, Write};
 use std::net::{Shutdown, TcpStream};
+use std::sync::Mutex;
 use std::thread;
 use std::time::{Duration, Instant};
 use threads::connected;
@@ -26,11 +31,25 @@ const MIN_EXCHANGES: usize = 9;
 const REQUESTS: usize = 3072;
 const RESPONSES: usize = 8192;
 
-#[derive(Clone, Copy, PartialEq)]
-enum Observers {
-    Responses,
-    /// Each request acknowledges 40 offsets of each partition, with one type for each offset.
-    Both,
+/// The default size of a Java producer's batches.
+const BATCH_LEN: usize = 16_384;
+const VALUE_LEN: usize = 100;
+
+#[derive(Clone, Copy, Debug)]
+enum Taps {
+    None,
+    Observer,
+    BothObservers,
+    JobCounter,
+    /// A tap verifies every checksum, and reads every record.
+    Records,
+}
+
+impl Taps {
+    /// Whether each request acknowledges 40 offsets of each partition, with one type for each offset.
+    fn has_acknowledgements(self) -> bool {
+        matches!(self, Taps::BothObservers | Taps::JobCounter)
+    }
 }
 
 /// Every seventh job is rejected, which gives 11 runs.
@@ -47,14 +66,16 @@ const RUNS: usize = 11;
 
 struct Workload {
     partitions: usize,
-    observers: Observers,
+    taps: Taps,
+    /// The number of records in a response.
+    records: usize,
     request: Vec<u8>,
     response: Vec<u8>,
 }
 
 impl Workload {
-    fn new(partitions: usize, records_len: usize, observers: Observers) -> Self {
-        let records = vec![7; records_len / partitions];
+    fn new(partitions: usize, records_len: usize, taps: Taps) -> Self {
+        let (records, count) = batches(records_len / partitions);
         let ranges = [AcquiredRecords { last_offset: 9, delivery_count: 1, ..Default::default() }];
         let acquired_records = (&ranges).into();
         let data = vec![
@@ -67,12 +88,12 @@ impl Workload {
         let acks = [AcknowledgementBatch { last_offset: 39, acknowledge_types: (&TYPES).into(), ..Default::default() }];
         let acknowledged: Vec<_> = (0..).take(partitions).map(|index| FetchPartition::new(index, &acks)).collect();
         let acknowledged = [FetchTopic::new(Uuid([1; 16]), &acknowledged[..])];
-        let acknowledged = if observers == Observers::Both { &acknowledged[..] } else { &[] };
+        let acknowledged = if taps.has_acknowledgements() { &acknowledged[..] } else { &[] };
         let request = ShareFetchRequest::new("group", "member", 1, acknowledged);
         let len = frame::encode_request(&request, 1, 1, None, &mut buf).unwrap();
         let request = buf[..len].to_vec();
         let len = frame::encode_response(&fetched, 1, 1, &mut buf).unwrap();
-        Workload { partitions, observers, request, response: buf[..len].to_vec() }
+        Workload { partitions, taps, records: count * partitions, request, response: buf[..len].to_vec() }
     }
 
     /// Returns the exchanges per second through a proxy, and their number.
@@ -108,18 +129,35 @@ impl Workload {
         let observe = |report: Report<'_>| ranges += usize::from(matches!(report, Report::Acquired { .. }));
         let mut runs = 0;
         let observe_requests = |report: Report<'_>| runs += usize::from(matches!(report, Report::Acknowledged { .. }));
+        let jobs = Mutex::new(JobCounts::ZERO);
+        let count = |_: Option<Str<'_>>, counts: JobCounts| *jobs.lock().unwrap() += counts;
+        let mut buffer = [0; 1024];
+        let mut tap = Records { window: Window::new(&mut buffer), events: None, unverified: 0, verified: 0 };
         let (rate, exchanges) = self.round(|client, broker| {
-            let mut memory = Memory::new();
-            let relay = Relay::new(&mut memory, |_| Some(("gateway", 1)), observe);
-            match self.observers {
-                Observers::Responses => threads::relay(client, broker, relay),
-                Observers::Both => {
-                    threads::relay(client, broker, relay.observe_requests(&mut [0; 512], observe_requests))
+            let memory = &mut Memory::new();
+            match self.taps {
+                Taps::None => threads::relay(client, broker, Relay::with_taps(memory, advertise, (), ())),
+                Taps::Observer => threads::relay(client, broker, Relay::new(memory, advertise, observe)),
+                Taps::BothObservers => {
+                    let relay = Relay::new(memory, advertise, observe);
+                    threads::relay(client, broker, relay.observe_requests(&mut [0; 512], observe_requests));
                 }
+                Taps::JobCounter => {
+                    let relay = Relay::with_taps(memory, advertise, (), ());
+                    threads::relay(client, broker, relay.count_jobs(&mut JobMemory::new(), &count));
+                }
+                Taps::Records => threads::relay(client, broker, Relay::with_taps(memory, advertise, (), &mut tap)),
             }
         });
-        assert_eq!(ranges, exchanges * self.partitions);
-        assert_eq!(runs, if self.observers == Observers::Both { ranges * RUNS } else { 0 });
+        let partitions = exchanges * self.partitions;
+        let jobs = jobs.into_inner().unwrap();
+        match self.taps {
+            Taps::None => {}
+            Taps::Observer => assert_eq!(ranges, partitions),
+            Taps::BothObservers => assert_eq!((ranges, runs), (partitions, partitions * RUNS)),
+            Taps::JobCounter => assert_eq!(jobs.accepted + jobs.rejected, (partitions * TYPES.len()) as u64),
+            Taps::Records => assert_eq!(tap.verified, exchanges * self.records),
+        }
         rate
     }
 
@@ -137,6 +175,55 @@ impl Workload {
     }
 }
 
+fn advertise(_: Address<'_>) -> Option<(&'static str, u16)> {
+    Some(("gateway", 1))
+}
+
+/// Returns batches of about `len` bytes in all, and the number of their records.
+fn batches(len: usize) -> (Vec<u8>, usize) {
+    let record = NewRecord { key: Some(b"device-1"), value: Some(&[7; VALUE_LEN]), ..Default::default() };
+    let mut batches = Vec::new();
+    let mut count = 0;
+    while batches.len() < len {
+        // The last batch has room for its header and one more record.
+        let mut buffer = vec![0; BATCH_LEN.min(len - batches.len() + 2 * VALUE_LEN)];
+        let mut builder = RecordBatchBuilder::new(&mut buffer, BatchSettings::default()).unwrap();
+        while builder.push(&record).is_ok() {
+            count += 1;
+        }
+        let size = builder.finish().unwrap().size();
+        batches.extend(&buffer[..size]);
+    }
+    (batches, count)
+}
+
+/// Reads every record of ShareFetch responses, and counts those whose checksum matches.
+struct Records<'m> {
+    window: Window<'m>,
+    events: Option<ChunkedEvents<ShareFetchResponseView<'static>>>,
+    unverified: usize,
+    verified: usize,
+}
+
+impl Tap for Records<'_> {
+    fn begin(&mut self, head: &MessageHead<'_>) {
+        self.events = head.events(&mut self.window);
+    }
+
+    fn read(&mut self, piece: &[u8]) {
+        let Some(events) = &mut self.events else { return };
+        let result = events.feed(piece, &mut self.window, |_, next| match next {
+            Next::Records(Ok(BatchEvent::Record(record))) => {
+                black_box((record.offset, record.timestamp, record.key, record.value));
+                self.unverified += 1;
+            }
+            Next::Records(Ok(BatchEvent::End)) => self.verified += std::mem::take(&mut self.unverified),
+            _ => {}
+        });
+        result.unwrap();
+    }
+}
+
 fn copy(mut from: &TcpStream, mut to: &TcpStream, buf: &mut [u8]) {
     while let len @ 1.. = from.read(buf).unwrap() {
         to.write_all(&buf[..len]).unwrap();
@@ -150,19 +237,21 @@ fn median(values: impl Iterator<Item = f64>) -> f64 {
 }
 
 fn main() {
-    println!("| records in a response | partitions | responses/s, copied | relayed | ratio |\n|---|--:|--:|--:|--:|");
-    for (name, records_len, partitions, observers) in [
-        ("1 MB", 1 << 20, 1, Observers::Responses),
-        ("1 MB", 1 << 20, 12, Observers::Responses),
-        ("1 MB", 1 << 20, 500, Observers::Responses),
-        ("100 bytes", 100, 1, Observers::Responses),
-        ("1 MB, with both observers", 1 << 20, 12, Observers::Both),
-    ] {
-        let workload = Workload::new(partitions, records_len, observers);
+    println!(
+        "| taps | records in a response | partitions | responses/s, copied | relayed | ratio |\n|---|---|--:|--:|--:|--:|"
+    );
+    let mut rows = Vec::new();
+    for taps in [Taps::None, Taps::Observer, Taps::Records] {
+        rows.extend([1, 12, 500].map(|partitions| (taps, "1 MB", 1 << 20, partitions)));
+    }
+    rows.push((Taps::Observer, "100 bytes", 100, 1));
+    rows.extend([Taps::BothObservers, Taps::JobCounter].map(|taps| (taps, "1 MB", 1 << 20, 12)));
+    for (taps, name, records_len, partitions) in rows {
+        let workload = Workload::new(partitions, records_len, taps);
         let pairs: Vec<_> = (0..PAIRS).map(|_| (workload.copied(), workload.relayed())).collect();
         let copied = median(pairs.iter().map(|(copied, _)| *copied));
         let relayed = median(pairs.iter().map(|(_, relayed)| *relayed));
         let ratio = median(pairs.iter().map(|(copied, relayed)| relayed / copied));
-        println!("| {name} | {partitions} | {copied:.0} | {relayed:.0} | {ratio:.2} |");
+        println!("| {taps:?} | {name} | {partitions} | {copied:.0} | {relayed:.0} | {ratio:.2} |");
     }
 }
