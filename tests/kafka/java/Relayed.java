@@ -7,17 +7,21 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
 import org.apache.kafka.clients.admin.*;
 import org.apache.kafka.clients.consumer.*;
+import org.apache.kafka.clients.producer.*;
 import org.apache.kafka.common.*;
 import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.message.*;
 import org.apache.kafka.common.protocol.*;
 import org.apache.kafka.common.requests.*;
 import org.apache.kafka.common.serialization.StringDeserializer;
+import org.apache.kafka.common.serialization.StringSerializer;
 import org.apache.kafka.common.utils.Utils;
 
 /** The Java side of tests/kafka/relay. The first argument selects one of the methods that `main` lists. */
 public class Relayed {
     static final String HOST = "127.0.0.1";
+    /** The witness prints the records of the first client, and the whole Produce requests of the second one. */
+    static final String CODECS_CLIENT = "codecs", DAMAGED_CLIENT = "damaged";
 
     public static void main(String[] args) throws Exception {
         switch (args[0]) {
@@ -25,6 +29,9 @@ public class Relayed {
             case "consume" -> consume(args[1], args[2], Integer.parseInt(args[3]));
             case "work" -> work(args[1], args[2], Integer.parseInt(args[3]));
             case "commit-late" -> commitLate(args[1], args[2]);
+            case "produce-codecs" -> produceCodecs(args[1], Integer.parseInt(args[2]));
+            case "consume-codecs" -> consumeCodecs(args[1], args[2], Integer.parseInt(args[3]));
+            case "resend-damaged" -> resendDamaged(Integer.parseInt(args[1]), args[2]);
             case "list-groups" -> listGroups(args[1], args[2], Integer.parseInt(args[3]));
             case "commit" -> commit(args[1]);
             case "fetch-offsets" -> fetchOffsets(args[1], Integer.parseInt(args[2]), Short.parseShort(args[3]));
@@ -58,6 +65,14 @@ public class Relayed {
 
     /** Prints the acknowledgements of a request, and returns its group. */
     static String printRequest(RequestHeader header, ByteBuffer body) {
+        if (header.apiKey() == ApiKeys.PRODUCE && DAMAGED_CLIENT.equals(header.clientId())) {
+            System.out.println("frame " + Base64.getEncoder().encodeToString(body.array()));
+        }
+        if (header.apiKey() == ApiKeys.PRODUCE && CODECS_CLIENT.equals(header.clientId())) {
+            for (var topic : new ProduceRequestData(new ByteBufferAccessor(body), header.apiVersion()).topicData()) {
+                topic.partitionData().forEach(data -> printRecords("produced", new FetchResponseData.PartitionData().setRecords(data.records())));
+            }
+        }
         if (header.apiKey() == ApiKeys.SHARE_FETCH) {
             var request = new ShareFetchRequestData(new ByteBufferAccessor(body), header.apiVersion());
             for (var topic : request.topics()) {
@@ -85,6 +100,16 @@ public class Relayed {
         return null;
     }
 
+    /** The records come inside a partition, because the package of their classes differs between releases. */
+    static void printRecords(String verb, FetchResponseData.PartitionData data) {
+        for (var batch : FetchResponse.recordsOrFail(data).batches()) {
+            for (var record : batch) {
+                System.out.println(String.format("record %s %s %d %s %s",
+                    verb, batch.compressionType(), record.offset(), Utils.utf8(record.key()), Utils.utf8(record.value())));
+            }
+        }
+    }
+
     /** Prints one line for each run of equal types. */
     static void printBatch(RequestHeader header, Place place, long first, long last, List<Byte> types) {
         System.out.println(String.format("batch of %d types in %s", types.size(), header.apiKey()));
@@ -103,7 +128,7 @@ public class Relayed {
         ResponseHeader.parse(frame, api.responseHeaderVersion(version));
         var body = new ByteBufferAccessor(frame);
         switch (api) {
-            case SHARE_FETCH -> printShareFetch(asked.group(), new ShareFetchResponseData(body, version), frame.capacity());
+            case SHARE_FETCH -> printShareFetch(asked, new ShareFetchResponseData(body, version), frame.capacity());
             case SHARE_ACKNOWLEDGE -> printShareAcknowledge(asked.group(), new ShareAcknowledgeResponseData(body, version));
             case FIND_COORDINATOR -> System.out.println("coordinators " + new FindCoordinatorResponseData(body, version).coordinators().size());
             case API_VERSIONS -> System.out.println("versions " + (4 + frame.capacity()));
@@ -111,11 +136,14 @@ public class Relayed {
         }
     }
 
-    static void printShareFetch(String group, ShareFetchResponseData response, int size) {
+    static void printShareFetch(Asked asked, ShareFetchResponseData response, int size) {
         System.out.println(String.format("response %d bytes, %d new leaders", size, response.nodeEndpoints().size()));
         for (var topic : response.responses()) {
             for (var partition : topic.partitions()) {
-                var place = new Place(group, topic.topicId(), partition.partitionIndex());
+                if (CODECS_CLIENT.equals(asked.header().clientId())) {
+                    printRecords("fetched", new FetchResponseData.PartitionData().setRecords(partition.records()));
+                }
+                var place = new Place(asked.group(), topic.topicId(), partition.partitionIndex());
                 place.printRefusal(partition.acknowledgeErrorCode());
                 for (var range : partition.acquiredRecords()) {
                     place.print("acquired",
@@ -279,6 +307,38 @@ public class Relayed {
                 awaitJobs(other);
                 for (var error : late.commitSync().values()) System.out.println(error.map(Errors::forException).orElse(Errors.NONE).code());
             }
+        }
+    }
+
+    /** Produces this many records with each codec to the topic `codecs`. */
+    static void produceCodecs(String relay, int count) {
+        for (String codec : List.of("none", "gzip", "snappy", "lz4", "zstd")) {
+            Map<String, Object> properties = Map.of("bootstrap.servers", relay, "client.id", CODECS_CLIENT, "compression.type", codec);
+            try (var producer = new KafkaProducer<>(properties, new StringSerializer(), new StringSerializer())) {
+                for (int n = 0; n < count; n++) producer.send(new ProducerRecord<>("codecs", "java", (n + ",").repeat(n % 100 + 1)));
+            }
+        }
+    }
+
+    /** Consumes this many records of the topic `codecs` in a share group. */
+    static void consumeCodecs(String broker, String relay, int count) throws Exception {
+        configure(broker, "codecs", Duration.ofMinutes(10));
+        Map<String, Object> properties = Map.of("bootstrap.servers", relay, "client.id", CODECS_CLIENT, "group.id", "codecs");
+        try (var worker = new KafkaShareConsumer<>(properties, new StringDeserializer(), new StringDeserializer())) {
+            worker.subscribe(List.of("codecs"));
+            for (int done = 0; done < count; ) done += awaitJobs(worker).count();
+        }
+    }
+
+    /** Flips a bit in the last value of a Produce request, and sends it. Prints the request, and the error code of its response. */
+    static void resendDamaged(int port, String base64) throws Exception {
+        byte[] frame = Base64.getDecoder().decode(base64);
+        frame[frame.length - 10] ^= 1;
+        System.out.println("frame " + Base64.getEncoder().encodeToString(frame));
+        try (Socket relay = new Socket(HOST, port)) {
+            writeFrame(relay, frame);
+            var response = AbstractResponse.parseResponse(ByteBuffer.wrap(readFrame(relay)), RequestHeader.parse(ByteBuffer.wrap(frame)));
+            System.out.println(response.errorCounts().keySet());
         }
     }
 
