@@ -1,4 +1,5 @@
-//! A gateway with 32 KiB of RAM per connection. It prints the acquired records, and the committed offsets that clients fetch.
+//! A gateway with 36 KiB of RAM per connection. It prints the acquired records, and the committed offsets that clients fetch. Every ten
+//! seconds, it also prints how the jobs of each share group have ended.
 //!
 //! It takes a port, and the ID and the address of each broker. Clients reach broker N at that port plus N:
 //!
@@ -8,12 +9,13 @@
 //! ```
 
 use embedded_io_adapters::tokio_1::FromTokio;
+use kafka_view::Str;
 use kafka_view::messages::offset_fetch::CommittedOffset;
 use kafka_view::messages::share_fetch::AcquiredRecordsView;
-use kafka_view::relay::{Memory, Relay, Report};
+use kafka_view::relay::{JobCounts, JobMemory, Memory, Relay, Report};
 use kafka_view::rewrite::Address;
 use socket2::{SockRef, TcpKeepalive};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{Write, stderr, stdout};
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::sync::mpsc::{SyncSender, sync_channel};
@@ -27,7 +29,10 @@ type Outcome = Result<(), Box<dyn std::error::Error + Send + Sync>>;
 
 const HOST: &str = "127.0.0.1";
 const USAGE: &str = "usage: async_relay PORT ID=HOST:PORT...";
+/// Clients choose the group IDs, so further groups share one sum.
+const MAX_GROUPS: usize = 1000;
 
+static JOBS: Mutex<BTreeMap<Option<String>, JobCounts>> = Mutex::new(BTreeMap::new());
 static REPORTS: LazyLock<Log> = LazyLock::new(|| Log::new(stdout()));
 static ERRORS: LazyLock<Log> = LazyLock::new(|| Log::new(stderr()));
 
@@ -47,6 +52,7 @@ async fn main() -> Outcome {
     for broker in brokers {
         listeners.spawn(listen(TcpListener::bind((HOST, broker.port)).await?, &broker.address, brokers));
     }
+    tokio::spawn(print_jobs());
     Ok(listeners.join_next().await.ok_or(USAGE)??)
 }
 
@@ -80,9 +86,10 @@ async fn listen(listener: TcpListener, address: &'static str, brokers: &'static 
 async fn serve(client: TcpStream, address: &str, brokers: &[Broker]) -> Outcome {
     let broker = TcpStream::connect(address).await.map_err(|error| format!("cannot connect to {address}: {error}"))?;
     let mut memory = Memory::new();
+    let mut job_memory = JobMemory::new();
     let relay =
         Relay::new(&mut memory, |address| advertise(address, brokers), |report| REPORTS.print(describe(report)));
-    Ok(relay.run(halves(client)?, halves(broker)?).await?)
+    Ok(relay.count_jobs(&mut job_memory, &count).run(halves(client)?, halves(broker)?).await?)
 }
 
 /// Dropping an owned half tells the peer that no more bytes follow. Keepalive ends the connection if the peer has vanished.
@@ -102,6 +109,22 @@ fn advertise(address: Address<'_>, brokers: &[Broker]) -> Option<(&'static str, 
         ERRORS.print(format!("clients cannot reach broker {id}: add the argument {id}={host}:{port}"));
     }
     Some((HOST, broker?.port))
+}
+
+fn count(group_id: Option<Str<'_>>, counts: JobCounts) {
+    let mut jobs = JOBS.lock().unwrap();
+    let group = group_id.map(|id| id.to_string());
+    let has_room = jobs.len() < MAX_GROUPS || jobs.contains_key(&group);
+    *jobs.entry(group.filter(|_| has_room)).or_default() += counts;
+}
+
+async fn print_jobs() {
+    loop {
+        sleep(Duration::from_secs(10)).await;
+        for (group, counts) in JOBS.lock().unwrap().iter() {
+            REPORTS.print(format!("jobs of {}: {counts:?}", group.as_deref().unwrap_or("other groups")));
+        }
+    }
 }
 
 fn describe(report: Report<'_>) -> String {

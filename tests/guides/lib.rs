@@ -148,6 +148,9 @@ mod relay_firmware {}
 #[doc = include_str!("../../docs/share-groups.md")]
 mod share_groups {}
 
+#[doc = include_str!("../../docs/taps.md")]
+mod taps {}
+
 #[doc = include_str!("../../docs/wire-format.md")]
 mod wire_format {}
 
