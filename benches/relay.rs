@@ -75,7 +75,9 @@ struct Workload {
 
 impl Workload {
     fn new(partitions: usize, records_len: usize, taps: Taps) -> Self {
-        let (records, count) = batches(records_len / partitions);
+        let len = records_len / partitions;
+        // Only one tap looks into the records.
+        let (records, count) = if matches!(taps, Taps::Records) { batches(len) } else { (vec![7; len], 0) };
         let ranges = [AcquiredRecords { last_offset: 9, delivery_count: 1, ..Default::default() }];
         let acquired_records = (&ranges).into();
         let data = vec![

@@ -122,7 +122,7 @@ async fn print_jobs() {
     loop {
         sleep(Duration::from_secs(10)).await;
         for (group, counts) in JOBS.lock().unwrap().iter() {
-            REPORTS.print(format!("jobs of {}: {counts:?}", group.as_deref().unwrap_or("other groups")));
+            REPORTS.print(format!("jobs of {}: {counts:?}", group.as_deref().unwrap_or("unknown or further groups")));
         }
     }
 }

@@ -164,7 +164,6 @@ pub use run::RunError;
 pub use tap::{HiddenBody, MessageHead, Tap};
 
 use crate::rewrite::Address;
-use requests_in_flight::NUMBERS;
 
 /// Relays one connection. The [module](self) has examples.
 ///
@@ -215,8 +214,8 @@ where
 }
 
 impl<'m, A, O, const IN_FLIGHT: usize> Relay<'m, A, O, (), IN_FLIGHT> {
-    /// Adds a second observer, which gets a [`Report::Acknowledged`] for each range that a share group member acknowledges. It is separate
-    /// from the first one, because the halves may run in different threads.
+    /// Adds an observer of requests, which gets a [`Report::Acknowledged`] for each range that a share group member acknowledges. It is
+    /// separate from the observer of responses, because the halves may run in different threads.
     ///
     /// `buffer` has to hold a request's group ID and member ID with 32 more bytes. So 512 bytes suit any usual
     /// client, however much it acknowledges at once. If the buffer is too small, the observer gets [`Report::Missed`].
@@ -230,7 +229,7 @@ impl<'m, A, O, const IN_FLIGHT: usize> Relay<'m, A, O, (), IN_FLIGHT> {
     /// let mut buffer = [0; 512];
     /// let log = |report: Report<'_>| println!("{report:?}");
     /// # fn advertise(_: kafka_view::rewrite::Address<'_>) -> Option<(&'static str, u16)> { None }
-    /// let relay = Relay::new(&mut memory, advertise, |_| {}).observe_requests(&mut buffer, log);
+    /// let relay = Relay::with_taps(&mut memory, advertise, (), ()).observe_requests(&mut buffer, log);
     /// ```
     pub fn observe_requests<P: Observer>(
         self,
@@ -247,14 +246,17 @@ impl<'m, A, O, R, const IN_FLIGHT: usize> Relay<'m, A, O, R, IN_FLIGHT> {
     pub fn with_taps<H: AsRef<str>, const REQUESTS: usize, const RESPONSES: usize, const OBSERVER: usize>(
         memory: &'m mut Memory<REQUESTS, RESPONSES, OBSERVER, IN_FLIGHT>,
         advertise: A,
-        request_tap: R,
-        response_tap: O,
+        mut request_tap: R,
+        mut response_tap: O,
     ) -> Self
     where
         A: FnMut(Address<'_>) -> Option<(H, u16)>,
         O: Tap,
         R: Tap,
     {
+        // A lent tap may have served another connection.
+        request_tap.reset();
+        response_tap.reset();
         let requests = Requests::new(&mut memory.requests, request_tap);
         let responses = Responses::new(&mut memory.responses, &mut memory.changed, advertise, response_tap);
         Self::of_halves(requests, responses)
@@ -284,15 +286,13 @@ impl<'m, A, O, R, const IN_FLIGHT: usize> Relay<'m, A, O, R, IN_FLIGHT> {
     /// let relay = Relay::with_taps(&mut memory, advertise, (), ()).count_jobs(&mut job_memory, &count);
     /// ```
     ///
-    /// Clients choose the group IDs, so limit their number if you do not trust all clients. With an `IN_FLIGHT` above 32,768, this does
-    /// not compile.
+    /// Clients choose the group IDs, so limit their number if you do not trust all clients.
     #[expect(clippy::type_complexity, reason = "users need this type to name the halves")]
     pub fn count_jobs<C: JobCounter, const BUFFER: usize, const PENDING: usize>(
         self,
         memory: &'m mut JobMemory<BUFFER, PENDING>,
         counter: &'m C,
     ) -> Relay<'m, A, (O, ConfirmationTap<'m, C>), (R, AcknowledgementTap<'m, C>), IN_FLIGHT> {
-        const { assert!(IN_FLIGHT <= NUMBERS as usize, "counting jobs allows an IN_FLIGHT of at most 32,768") };
         let (acknowledgements, confirmations) = memory.taps(counter);
         self.map_taps(|tap| (tap, acknowledgements), |tap| (tap, confirmations))
     }

@@ -419,8 +419,9 @@ impl<M: WithLifetime> ChunkedEvents<M> {
     /// Reads the next piece of a body that is already in memory, as a [`Tap`](crate::relay::Tap) gets it. Calls `on_next` with this
     /// reader and each event that the piece completes, but never with [`More`](Next::More).
     ///
-    /// The events are the same as with [`next`](Self::next), wherever the pieces end, so the window needs the same size. But they borrow
-    /// from the piece where possible, and only an item that spans two pieces is copied into the window.
+    /// The events are the same as with [`next`](Self::next), except that bytes fields and large records may be cut elsewhere. So the window
+    /// needs the same size. But the events borrow from the piece: only an item that spans two pieces, and a few hundred bytes after it,
+    /// are copied into the window.
     ///
     /// After [`End`](Next::End) or an error, it ignores the remaining bytes and pieces. So empty the window before the next message.
     ///

@@ -1,4 +1,4 @@
-//! Shows a piece of a message that is already in memory to a reader in chunks, and copies only what spans two pieces.
+//! Shows a piece of a message that is already in memory to a reader in chunks, and copies only around the cut between two pieces.
 
 #![expect(clippy::arithmetic_side_effects, reason = "positions stay inside the piece")]
 
@@ -11,7 +11,7 @@ const MIN_COPY_LEN: usize = 256;
 /// A piece of a message, and the window with the unread bytes of earlier pieces.
 ///
 /// While the window has unread bytes, the reader reads there. Otherwise, it reads `piece[start..end]`. That part is never larger than
-/// the window, so the events do not depend on how the message is cut into pieces.
+/// the window, so whether an item fits does not depend on where the pieces end.
 pub(crate) struct Feed<'f, 'w> {
     window: &'f mut Window<'w>,
     piece: &'f [u8],

@@ -24,8 +24,8 @@ pub struct RequestsInFlight<const IN_FLIGHT: usize = 256> {
     answers_one_way: bool,
 }
 
-/// The numbers of requests repeat after this many.
-pub(super) const NUMBERS: u16 = 1 << 15;
+/// The numbers of requests repeat after this many. A request waits while its number is still in flight.
+const NUMBERS: u16 = 1 << 15;
 
 /// What the table keeps with a request: its number, and in the highest bit whether `group_id` is its group.
 #[derive(Clone, Copy)]
@@ -64,8 +64,12 @@ impl<const IN_FLIGHT: usize> RequestsInFlight<IN_FLIGHT> {
 
     /// Enters the frame whose content starts with these bytes, and returns it with its number. `group_id` is the result of [`group_of`].
     pub(super) fn request(&mut self, start: &[u8], group_id: Option<Str<'_>>) -> Result<(Sent, u16), CorrelationError> {
-        let has_group = group_id.is_some_and(|group_id| self.remember(group_id));
         let number = self.next_number;
+        // The numbers are given out in turn, so the oldest one is the first to come again.
+        if self.table.iter().next().is_some_and(|(_, oldest)| oldest.number() == number) {
+            return Err(CorrelationError::Full);
+        }
+        let has_group = group_id.is_some_and(|group_id| self.remember(group_id));
         let sent = self.table.request_with(start, Ticket::new(number, has_group))?;
         match sent {
             Sent::Request(_) => self.next_number = number.wrapping_add(1) % NUMBERS,
@@ -75,7 +79,7 @@ impl<const IN_FLIGHT: usize> RequestsInFlight<IN_FLIGHT> {
         Ok((sent, number))
     }
 
-    /// Remembers a group. Returns `false` if requests for another group are still in flight.
+    /// Stores the group, unless requests for another group are in flight. Returns whether it is stored.
     fn remember(&mut self, group_id: Str<'_>) -> bool {
         if group_id == self.group_id.as_str() {
             return true;

@@ -117,8 +117,8 @@ where
         self.broker.last_send.hand_back(len);
     }
 
-    /// Whether enough of the next frame has arrived to [`begin`](Self::begin) it, or all that ever will. So a tap also learns which
-    /// response was cut off.
+    /// Whether the next frame can [`begin`](Self::begin). After the broker has closed its connection, a partial frame begins too, so that
+    /// a tap sees its head.
     pub(super) fn can_begin(&self) -> Result<bool, RelayError> {
         let State::BetweenFrames = self.state else { return Ok(false) };
         Ok(self.broker.frame_start()?.is_some_and(|start| start.is_ready || self.broker.is_closed()))

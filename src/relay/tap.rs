@@ -59,7 +59,7 @@ pub trait Tap {
     /// A piece is empty only if the whole body is empty. A hidden body has no pieces.
     fn read(&mut self, piece: &[u8]);
 
-    /// Forgets the connection. [`reset`](super::reset) calls this, and by default it does nothing.
+    /// Forgets the connection. [`with_taps`](super::Relay::with_taps) and [`reset`](super::reset) call this. By default, it does nothing.
     #[inline]
     fn reset(&mut self) {}
 }
@@ -117,7 +117,7 @@ impl<T: Tap + ?Sized> Tap for &mut T {
 /// of many groups at once.
 ///
 /// Neither the request nor its response has a `group_id` if the ID is null, exceeds 255 bytes, or does not fit into the buffer `REQUESTS`
-/// together with the request's header. A `group_id` is never that of another request.
+/// together with the request's header. A message never has another request's group.
 #[derive(Clone, Copy)]
 pub struct MessageHead<'a> {
     /// Whether the message is a request or a response.
@@ -155,7 +155,7 @@ impl MessageHead<'_> {
     /// Empties the window, and returns a reader for the body if the message is an `M`. Pass each piece to the reader's
     /// [`feed`](ChunkedEvents::feed). Like Kafka, the reader ignores trailing bytes.
     ///
-    /// It also returns `None` if the body is [hidden](Self::body_len), or if `M` lacks the version, which a relay never shows.
+    /// It also returns `None` if the body is [hidden](Self::body_len). A head that you build yourself gives `None` if `M` lacks its version.
     #[must_use]
     pub fn events<M: WithLifetime>(&self, window: &mut Window<'_>) -> Option<ChunkedEvents<M>> {
         window.consume(usize::MAX);

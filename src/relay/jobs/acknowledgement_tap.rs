@@ -55,7 +55,7 @@ impl<C> Tally<'_, C> {
             AcknowledgeType::REJECT => rejected,
             _ => return None,
         };
-        // No member holds more jobs than this can count. Any others stay in doubt.
+        // A real request ends far fewer than 2^32 jobs. Any excess stays in doubt.
         *ending = ending.saturating_add(range.offset_count().try_into().unwrap_or(u32::MAX));
         Some(range.offset_count())
     }

@@ -19,7 +19,7 @@ pub struct ConfirmationTap<'m, C> {
 
 struct Verdict<'m, C> {
     counter: &'m C,
-    /// What the current response confirms, unless it still reports a failure.
+    /// What the current response will confirm. A failure clears it.
     endings: Option<Endings>,
 }
 

@@ -51,14 +51,21 @@ impl JobCounts {
     pub const ZERO: Self =
         JobCounts { acquired: 0, acknowledged: 0, accepted: 0, released: 0, rejected: 0, missed_messages: 0 };
 
-    /// The acknowledged jobs of a sum that the broker has not confirmed. It may or may not have applied them.
+    /// The acknowledged jobs that the broker has not confirmed. It may or may not have applied them.
     ///
-    /// Jobs are in doubt while their request is in flight. They stay in doubt if the connection ends first, if the response has an error
-    /// for the request or for the acknowledgements of any partition, or if the relay had no [room](super::JobMemory) for the request.
+    /// Jobs are in doubt while their request is in flight. They stay in doubt:
+    ///
+    /// - if the connection ends before the response;
+    /// - if the response has an error for the request, or for the acknowledgements of any partition;
+    /// - if the request or the response is [missed](Self::missed_messages), or the relay had no [room](super::JobMemory) for the request.
+    ///
+    /// This is negative for counts that confirm earlier acknowledgements, so it adds up like the fields. It is never negative for the sum
+    /// of all counts of a group.
     #[must_use]
     #[inline]
-    pub const fn in_doubt(&self) -> u64 {
-        self.acknowledged.saturating_sub(self.accepted).saturating_sub(self.released).saturating_sub(self.rejected)
+    pub const fn in_doubt(&self) -> i64 {
+        let confirmed = self.accepted.saturating_add(self.released).saturating_add(self.rejected);
+        0_i64.saturating_add_unsigned(self.acknowledged).saturating_sub_unsigned(confirmed)
     }
 }
 

@@ -4,6 +4,7 @@ use super::stream::{Reading, Reports};
 use crate::relay::name::Name;
 use crate::relay::report::{MissCause, Observer, Report};
 use crate::relay::tap::MessageHead;
+use crate::schema::MessageKind;
 use crate::window::Window;
 use crate::{ApiKey, Str};
 
@@ -11,6 +12,9 @@ use crate::{ApiKey, Str};
 ///
 /// Both functions ask `O` what it wants, so that the compiler drops the other readers.
 pub(in crate::relay) trait Body: Sized {
+    /// The direction. Messages of the other one have no reports.
+    const KIND: MessageKind;
+
     /// Starts on a body in `place`, which is `None`, if `O` wants its reports.
     fn begin<O: Observer>(place: &mut Option<Self>, head: &MessageHead<'_>) -> Result<(), MissCause>;
 
@@ -44,7 +48,9 @@ impl<'m, B: Body> Observation<'m, B> {
         self.api_key = head.api_key;
         Name::remember(&mut self.group_id, head.group_id);
         self.body = None;
-        if let Err(cause) = B::begin::<O>(&mut self.body, head) {
+        if head.kind == B::KIND
+            && let Err(cause) = B::begin::<O>(&mut self.body, head)
+        {
             self.miss(cause, observer);
         }
     }

@@ -6,6 +6,7 @@ use super::stream::{Reading, Reports, Stream};
 use crate::ApiKey;
 use crate::relay::report::{MissCause, Observer};
 use crate::relay::tap::{MessageHead, Tap};
+use crate::schema::MessageKind;
 use crate::window::Window;
 
 /// The [`Tap`] that gives the reports of requests to an [`Observer`].
@@ -41,6 +42,8 @@ pub(in crate::relay) enum RequestBody {
 }
 
 impl Body for RequestBody {
+    const KIND: MessageKind = MessageKind::Request;
+
     #[inline]
     fn begin<O: Observer>(place: &mut Option<Self>, head: &MessageHead<'_>) -> Result<(), MissCause> {
         match head.api_key {

@@ -10,6 +10,7 @@ use crate::ApiKey;
 use crate::relay::report::{MissCause, Observer};
 use crate::relay::requests_in_flight::LAST_SINGLE_GROUP_VERSION;
 use crate::relay::tap::{MessageHead, Tap};
+use crate::schema::MessageKind;
 use crate::window::Window;
 
 /// The [`Tap`] that gives the reports of responses to an [`Observer`].
@@ -48,6 +49,8 @@ pub(in crate::relay) enum ResponseBody {
 }
 
 impl Body for ResponseBody {
+    const KIND: MessageKind = MessageKind::Response;
+
     #[inline]
     fn begin<O: Observer>(place: &mut Option<Self>, head: &MessageHead<'_>) -> Result<(), MissCause> {
         match head.api_key {

@@ -33,7 +33,7 @@ impl Jobs {
     /// The accepted, released and rejected jobs of a group, and those in doubt.
     fn endings(&self, group: &str) -> [u64; 4] {
         let counts = self.of(group);
-        [counts.accepted, counts.released, counts.rejected, counts.in_doubt()]
+        [counts.accepted, counts.released, counts.rejected, counts.in_doubt().try_into().unwrap()]
     }
 }
 
@@ -112,6 +112,38 @@ fn memory_that_is_used_again_forgets_its_requests() {
 }
 
 #[test]
+fn the_doubt_of_single_counts_adds_up() {
+    let changes = std::cell::RefCell::new(Vec::new());
+    let count = |_: Option<Str<'_>>, counts: JobCounts| changes.borrow_mut().push(counts.in_doubt());
+    let mut memory = Memory::new();
+    let mut job_memory = JobMemory::new();
+    let mut slot =
+        Slot::of(Relay::with_taps(&mut memory, advertise as Advertise, (), ()).count_jobs(&mut job_memory, &count));
+    slot.request(&commit("g", 5, &[1, 1, 3]));
+    slot.respond(&success(5));
+    assert_eq!(changes.take(), [2, 1, -3]);
+}
+
+/// The relay numbers its requests with 15 bits.
+#[test]
+fn a_request_that_the_broker_passes_over_is_not_taken_for_a_later_one() {
+    let jobs = Jobs::default();
+    let mut slot = slot::<1>(&jobs);
+    slot.request(&commit("g", 5, &[1]));
+    let heartbeat = b"\0\0\0\x0a\0\x0c\0\0\0\0\0\x07\xff\xff";
+    for _ in 1..1 << 15 {
+        slot.request(heartbeat);
+        slot.respond(b"\0\0\0\x06\0\0\0\x07\0\0");
+    }
+    let later = commit("g", 6, &[]);
+    assert_eq!(slot.request(&later), b"");
+    slot.respond(&answer(5, ErrorCode::INVALID_REQUEST));
+    assert_eq!(slot.request(&[]), later);
+    slot.respond(&success(6));
+    assert_eq!(jobs.endings("g"), [0, 0, 0, 1]);
+}
+
+#[test]
 fn gaps_and_renewals_end_no_job() {
     let jobs = Jobs::default();
     let mut slot = slot::<1>(&jobs);
@@ -186,14 +218,13 @@ fn only_a_failed_acknowledgement_keeps_a_fetch_from_confirming() {
         slot.respond(&share_fetch_response(throttle_time_ms, &partitions));
         let counts = jobs.of("g");
         assert_eq!((counts.acquired, counts.accepted, counts.missed_messages), expected);
-        assert_eq!(counts.in_doubt(), 1 - counts.accepted);
+        assert_eq!(counts.in_doubt(), 1 - counts.accepted as i64);
     }
 }
 
-/// The numbers of the requests wrap around, and each response races with the thread that has sent its request.
 #[test]
 fn two_threads_confirm_every_commit() {
-    const COMMITS: u64 = 33_000;
+    const COMMITS: u64 = 1000;
     let jobs = Jobs::default();
     let (asked, answer) = (commit("g", 5, &[1]).repeat(4), success(5).repeat(4));
     let (mut client, from_client) = connected();

@@ -41,6 +41,7 @@ fn calls(exchanges: &[(&[u8], &[u8])]) -> Vec<String> {
     let log = RefCell::default();
     let mut memory = Memory::<64, 256, 0>::with_sizes();
     let mut slot = Slot::of(Relay::with_taps(&mut memory, advertise as Advertise, Calls(&log), Calls(&log)));
+    log.take();
     for (asked, answer) in exchanges {
         assert!(slot.request(asked) == *asked && slot.respond(answer) == *answer);
     }
@@ -103,6 +104,7 @@ fn a_pair_is_both_taps() {
     let mut memory = Memory::new();
     let mut second = Calls(&log);
     let mut slot = Slot::of(Relay::with_taps(&mut memory, advertise as Advertise, (Calls(&log), &mut second), ()));
+    assert_eq!(log.take(), ["reset", "reset"]);
     slot.request(&request(&ApiVersionsRequest::default(), 0));
     slot.reset();
     assert_eq!(log.take(), ["Request ApiVersions Ok(0)", "Request ApiVersions Ok(0)", "0", "0", "reset", "reset"]);
@@ -160,6 +162,9 @@ fn an_observer_gets_only_the_apis_that_it_wants() {
     let mut tap = ResponseObserver::new(&mut buffer, Topics(&mut reports));
     for api_key in [ApiKey::SHARE_FETCH, ApiKey::SHARE_ACKNOWLEDGE, ApiKey::OFFSET_FETCH, ApiKey::METADATA] {
         tap.begin(&MessageHead::response(api_key, 1, 0));
+        tap.read(&[]);
+        // It has no reports for the other direction.
+        tap.begin(&MessageHead::request(api_key, 1, 0));
         tap.read(&[]);
     }
     assert!(matches!(&reports[..], [only] if only.starts_with("Missed { api_key: ApiKey(3 Metadata)")), "{reports:?}");

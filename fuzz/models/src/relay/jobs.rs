@@ -9,7 +9,7 @@ use kafka_view::relay::JobCounts;
 
 /// The size of the job counter's buffers, and the number of requests that it remembers.
 pub const BUFFER: usize = 400;
-pub const PENDING: usize = 1;
+pub const PENDING: usize = 2;
 
 /// Checks one exchange. `response` is `None` if the connection has ended before it.
 pub fn check(exchange: &Exchange, request: &Passed, response: Option<(&Passed, bool)>, coverage: &mut Coverage) {
