@@ -24,10 +24,12 @@ impl<F: Fn(Option<Str<'_>>, JobCounts)> JobCounter for F {
 ///
 /// Add them up with `+=`, which saturates. No field ever decreases.
 ///
-/// - The offsets can include transaction markers, and gaps from compaction.
-/// - A job counts at each delivery. If its lock expires, a slow member and the next one may both end it, because Kafka accepts a late
-///   acknowledgement of a finished job without an error.
-/// - A job has no ending if its lock expires, or if its member closes without having read it.
+/// - The offsets can include transaction markers and gaps. An acknowledgement of the type `GAP` or `RENEW` ends no job.
+/// - A job is acquired at each delivery. It has no ending if its lock expires, or if its member closes or loses its connection before
+///   acknowledging it.
+/// - Confirmed means that the broker has answered without an error. Kafka also does that for offsets below the group's start offset, and
+///   for the earlier entries of a partition that a request lists twice, although it ignores both. So a slow member's jobs can count
+///   although another member has ended them, or Kafka has archived them.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct JobCounts {
