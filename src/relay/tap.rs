@@ -6,7 +6,7 @@ use crate::window::Window;
 use crate::{ApiKey, Decode, Str, WithLifetime};
 use core::fmt;
 
-/// Sees the messages of one direction, as their sender wrote them. `()` is no tap, and a pair of taps is both.
+/// Sees the messages of one direction, as their sender wrote them. `()` is no tap, and a pair runs two taps in one direction.
 ///
 /// This tap counts the produced records, and the batches that are damaged or that it cannot read:
 ///

@@ -57,7 +57,7 @@ impl JobCounts {
     ///
     /// Jobs are in doubt while their request is in flight. They stay in doubt:
     ///
-    /// - if the connection ends before the response;
+    /// - if the relay ends before it has read the response;
     /// - if the response has an error for the request, or for the acknowledgements of any partition;
     /// - if the request or the response is [missed](Self::missed_messages), or the relay had no [room](super::JobMemory) for the request.
     ///
