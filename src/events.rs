@@ -1,4 +1,4 @@
-//! Reads a message in one pass, as events. Comments call this reader the cursor.
+//! Reads a message in one pass, as events.
 //!
 //! It does not check the message in advance, so reading `error_code` at the front of a large response only touches a few bytes.
 //! A struct is one event, or several [parts](crate::Part) with the elements of its arrays in between. A part has a method for
@@ -38,7 +38,7 @@ use crate::wire::Reader;
 use core::iter::FusedIterator;
 use core::marker::PhantomData;
 
-/// A struct that the cursor is currently inside, or an array of structs.
+/// A struct that the reader of events is currently inside, or an array of structs.
 #[derive(Clone, Copy, Debug)]
 struct OpenStruct {
     struct_id: u8,
@@ -48,7 +48,7 @@ struct OpenStruct {
     left: u32,
 }
 
-/// The position of a cursor in the structure of a message, without any of its bytes.
+/// The position of a reader of events in the structure of a message, without any of its bytes.
 ///
 /// The innermost struct has its own field, and the others shift when a struct opens or closes, which is rare. Without an index,
 /// the compiler can keep this and the reader in registers.

@@ -95,7 +95,7 @@ pub struct InFlight<const N: usize, T = ()> {
     has_sent_one_way: bool,
 }
 
-/// A request that needs no padding beside a small context.
+/// A request with an alignment of 1, so that a table entry with a small context has no padding.
 #[derive(Clone, Copy)]
 #[repr(C, packed)]
 struct Packed(RequestPreamble);

@@ -1,4 +1,4 @@
-//! The structs of a message, and the parts in which the cursor reads them.
+//! The structs of a message, and the parts in which `Events` reads them.
 
 use super::visitor::{Debug, FieldValue, Fields, Visit, Visitor};
 use crate::error::clamp;
@@ -7,7 +7,7 @@ use crate::show::debug_struct;
 use crate::wire::{FlatLayout, Read, Reader, TaggedFields};
 use core::{fmt, ops::Range};
 
-/// A struct of a message in an event of the cursor: the whole struct, or the fields since its last event.
+/// A struct of a message in an event of [`Events`](crate::Events): the whole struct, or the fields since its last event.
 ///
 /// A part has a method for each field of the struct, with the field's name. It returns `None` if the event does not have the
 /// field. For an array of structs it returns the number of elements, which follow as events. For a nullable field, `Some(None)`
@@ -108,7 +108,7 @@ impl<'a, V: MessageStruct<'a>> defmt::Format for Part<V> {
 pub trait MessageStruct<'a>: StructId + Copy + Default {
     /// Its fields, the tagged ones last.
     const FIELDS: &'static [Field];
-    /// Whether the cursor may read it in parts.
+    /// Whether `Events` may read it in parts.
     const HAS_PARTS: bool = has_parts(Self::FIELDS);
     /// Kafka's name of the struct, its documentation, and those of its fields.
     const INFO: &'static StructInfo;
@@ -151,7 +151,7 @@ pub trait ReadEvent<'a>: Sized {
     fn read_event<const MODE: u8>(struct_id: u8, first: u8, r: &mut Reader<'a>) -> (Self, PartEnd);
 }
 
-/// Whether the cursor may stop at one of these fields: an array of structs or of `int8`, bytes or records.
+/// Whether `Events` may stop at one of these fields: an array of structs or of `int8`, bytes or records.
 const fn has_parts(fields: &[Field]) -> bool {
     let mut fields = fields;
     while let [field, rest @ ..] = fields {

@@ -46,7 +46,7 @@ pub trait Visitor {
     fn records(&mut self, value: Records<'_>) {}
 }
 
-/// Shows its fields to a [`Visitor`]. Every view and every event of a cursor implements it.
+/// Shows its fields to a [`Visitor`]. Every view and every event implements it.
 pub trait Visit {
     /// Shows the fields of `version` in the order of the declaration. It leaves out tagged fields that hold their
     /// default, which are not on the wire either.

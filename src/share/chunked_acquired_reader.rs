@@ -100,7 +100,8 @@ use core::ops::RangeInclusive;
 /// A partition may be queued several times. Join its ranges, because a request that lists a partition twice fails to encode.
 ///
 /// It remembers `N` runs of records and gaps for a partition. If there are more, confirmed ranges also span gaps. After
-/// `N` unreadable batches or records, the rest of the partition may be released instead of confirmed.
+/// `N` unreadable batches or records, the rest of the partition may be released instead of confirmed. So a member that carries on after
+/// [`WindowTooSmall`](ReadError::WindowTooSmall) also releases the small jobs that follow the large ones, until Kafka archives them.
 ///
 /// Records that you make the events skip, even in part, are released. Two cases that an
 /// [`AcquiredReader`](super::AcquiredReader) can read are released with an error: compressed messages of magic 0 and 1,

@@ -184,9 +184,8 @@ impl<'a> Reader<'a> {
 
     /// Moves over `n` elements of `width` bytes each. Their count was just read, so the position is inside the bytes.
     ///
-    /// Most fields of varying size are empty. Those take a branch of their own, which a processor predicts, so that it
-    /// can read the next length before it knows this one. For the same reason it is the sum that is compared: it is the
-    /// position of the next length.
+    /// Most variable-length fields are empty, so `n == 0` has a branch of its own. The processor predicts that branch, and reads the
+    /// next field without waiting for this length. The bounds check compares the new position, which the next read needs anyway.
     #[inline]
     fn advance(&mut self, n: usize, width: usize) {
         if SMALL || usize::BITS < 64 {
@@ -233,8 +232,8 @@ impl<'a> Reader<'a> {
         value
     }
 
-    /// Continues where a copy of the reader stopped. Bytes and version stay the same, which the compiler would not know
-    /// if all of the copy were taken.
+    /// Takes over the position and the error from a copy of this reader. Assigning the whole copy would hide from the optimizer that the
+    /// bytes and the version have not changed.
     pub fn go_on(&mut self, copy: Reader<'a>) {
         self.pos = copy.pos;
         self.error = copy.error;
@@ -447,7 +446,8 @@ impl<'a> Reader<'a> {
         count
     }
 
-    /// Nested arrays call each other's loops. So the code of an element is inlined in one place only.
+    /// Returns the reader after it has skipped `count` elements. This is not inlined, or the code for an element would be repeated in the
+    /// loop of every array that encloses it.
     #[inline(never)]
     fn after_all<T: Read<'a>>(self, count: usize) -> Self {
         let mut r = self; // an argument may lie in memory, a variable need not
