@@ -1,6 +1,5 @@
 //! The driver of embassy-time, on the microsecond counter of the board's FPGA. It also measures how long the processor is busy.
 
-use crate::register::Register;
 use core::cell::RefCell;
 use core::task::Waker;
 use cortex_m::interrupt::{self, Mutex};
@@ -8,12 +7,7 @@ use cortex_m::peripheral::{SYST, syst::SystClkSource};
 use cortex_m_rt::exception;
 use embassy_time_driver::Driver;
 use embassy_time_queue_utils::Queue;
-
-const MHZ: u32 = 25;
-
-// SAFETY: these are registers of the FPGA's counter.
-const COUNTER: Register = unsafe { Register::at(0x4002_8018) };
-const PRESCALE: Register = unsafe { Register::at(0x4002_801c) };
+use emulator::mps2::{MHZ, counter};
 
 struct CounterDriver(Mutex<RefCell<ClockState>>);
 
@@ -38,7 +32,7 @@ impl CounterDriver {
 impl Driver for CounterDriver {
     fn now(&self) -> u64 {
         self.with(|state| {
-            state.uptime_us += u64::from(COUNTER.read().wrapping_sub(state.uptime_us as u32));
+            state.uptime_us = counter::uptime_us(state.uptime_us);
             state.uptime_us
         })
     }
@@ -50,8 +44,7 @@ impl Driver for CounterDriver {
 
 /// Starts the counter, and an interrupt that ends [`idle`] once per millisecond.
 pub fn start(systick: &mut SYST) {
-    PRESCALE.write(MHZ - 1);
-    COUNTER.write(0);
+    counter::start();
     systick.set_clock_source(SystClkSource::Core);
     systick.set_reload(MHZ * 1000 - 1);
     systick.clear_current();

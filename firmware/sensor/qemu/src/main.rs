@@ -1,4 +1,4 @@
-//! The sensor on QEMU's mps2-an386, a Cortex-M4. No HAL supports that board, so the modules here take its place.
+//! The sensor on QEMU's mps2-an386, a Cortex-M4. No HAL supports that board, so the modules here and `emulator::mps2` take its place.
 #![no_std]
 #![no_main]
 
@@ -8,7 +8,6 @@ mod flash;
 #[cfg(feature = "rsa")]
 mod heap;
 mod nic;
-mod register;
 
 use arguments::Arguments;
 use core::pin::pin;
