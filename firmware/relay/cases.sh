@@ -6,6 +6,7 @@ gateway_port=$((host + 8))
 gateway=127.0.0.1:$gateway_port
 silent_port=$((host + 9))
 job_count=10000
+boots=0
 
 relay() {
   install_librdkafka
@@ -17,13 +18,15 @@ relay() {
   build_java_worker
 
   boot 1 "$host"
-  counts_jobs
+  serves_three_java_workers
+  serves_librdkafka_worker
   survives_killed_worker
   logs_refused_acknowledgements
   reports_offsets
   answers_after_half_close
   grep '^stack: ' "$printed" | tail -n 1
 
+  validates_batches
   logs_other_broker_once
   logs_unreachable_broker
   frees_slot_of_silent_broker
@@ -116,9 +119,10 @@ wait_for() {
 # BROKER_ID BROKER_PORT: starts or restarts the firmware.
 boot() {
   [ -z "${running[${firmware-none}]-}" ] || kill_spawned "$firmware"
-  firmware=firmware-$1-$2
+  boots=$((boots + 1))
+  firmware=firmware-$boots
   printed=$out/$firmware
-  spawn "$firmware" env FORWARD="$gateway_port" SECONDS_MAX=7200 ./run-qemu "$built/relay" "$gateway_port" "$1" "$2"
+  spawn "$firmware" relay/qemu/run "$built/relay" "$gateway_port" "$1" "$2"
   wait_until_idle
 }
 
@@ -135,44 +139,63 @@ have_finished() {
   [ "$(awk '$3 == "ACCEPT" || $3 == "REJECT" { print $1 }' "${files[@]}" | sort -u | wc -l)" = $job_count ]
 }
 
-# Two workers run at the same time. Each has its own group, so each gets every job.
-counts_jobs() {
-  local group counted reported
-  create_group java
-  create_group librdkafka
-  start_worker java java "${java_worker[@]}"
-  start_worker librdkafka librdkafka "${librdkafka[@]}" work
-  wait_for "Java has finished every job" have_finished java
-  wait_for "librdkafka has finished every job" have_finished librdkafka
-  stop_workers java librdkafka
-  wait_until_idle
-  ! grep '^missed: ' "$printed" || fail "the firmware has missed reports"
-  for group in java librdkafka; do
-    counted=$(awk '
-      { n[$3]++ }
-      END { printf "%d acquired, %d accepted, %d released, %d rejected", NR, n["ACCEPT"], n["RELEASE"], n["REJECT"] }' "$out/$group")
-    reported=$(sed -n "s/^jobs of $group: //p" "$printed" | tail -n 1)
-    [ "$reported" = "$counted" ] || fail "$group has counted $counted, but the firmware $reported"
-    [[ $counted != *" 0 "* ]] || fail "$group has not used every type of acknowledgement: $counted"
-    echo "$group and the firmware agree: $counted"
-  done
+# START: prints the rest of the summary's line with this start.
+summary() { sed -n "s/^$1: //p" "$printed" | tail -n 1; }
+
+# GROUP UNFINISHED NAME..: compares the firmware's counts with those of these workers. Others have acquired UNFINISHED jobs.
+expect_same_counts() {
+  local group=$1 unfinished=$2 counted reported
+  shift 2
+  counted=$(awk -v unfinished="$unfinished" '
+    { n[$3]++ }
+    END { printf "%d acquired, %d accepted, %d released, %d rejected", NR + unfinished, n["ACCEPT"], n["RELEASE"], n["REJECT"] }' \
+    "${@/#/$out/}")
+  reported=$(summary "jobs of $group")
+  [ "$reported" = "$counted, 0 in doubt" ] || fail "$group has counted $counted, but the firmware $reported"
+  [[ $counted != *" 0 "* ]] || fail "$group has not used every type of acknowledgement: $counted"
+  ! grep '^missed: ' "$printed" || fail "the firmware has missed a message"
+  echo "$group and the firmware agree: $reported"
 }
 
-# A worker is killed while it holds jobs. Its successor needs some of its slots, because the survivor holds others. The broker
+# Each worker has its own group, so each has to get every job. None stops before all have finished.
+serves_three_java_workers() {
+  local name names=(java-1 java-2 java-3)
+  for name in "${names[@]}"; do create_group "$name"; done
+  for name in "${names[@]}"; do start_worker "$name" "$name" "${java_worker[@]}"; done
+  for name in "${names[@]}"; do wait_for "$name has finished every job" have_finished "$name"; done
+  stop_workers "${names[@]}"
+  wait_until_idle
+  for name in "${names[@]}"; do expect_same_counts "$name" 0 "$name"; done
+  grep -m 1 '^full: ' "$printed" || fail "three Java workers have not taken every slot"
+}
+
+serves_librdkafka_worker() {
+  create_group librdkafka
+  start_worker librdkafka librdkafka "${librdkafka[@]}" work
+  wait_for "librdkafka has finished every job" have_finished librdkafka
+  stop_workers librdkafka
+  wait_until_idle
+  expect_same_counts librdkafka 0 librdkafka
+}
+
+# A worker is killed while it holds jobs. Its successor needs some of its slots, because the two survivors hold six. The broker
 # releases the jobs when the firmware closes the connection.
 survives_killed_worker() {
+  local others=(survivor-1 survivor-2 successor)
   create_group killed
   start_worker victim killed "${librdkafka[@]}" hold
   wait_for "the victim holds jobs" test -s "$out/victim"
-  start_worker survivor killed "${java_worker[@]}"
-  wait_for "the survivor works" test -s "$out/survivor"
+  start_worker survivor-1 killed "${java_worker[@]}"
+  start_worker survivor-2 killed "${java_worker[@]}"
+  wait_for "a survivor works" grep -q . "$out"/survivor-{1,2}
   kill_spawned victim KILL
   start_worker successor killed "${librdkafka[@]}" work
-  wait_for "every job is finished" have_finished survivor successor
-  stop_workers survivor successor
+  wait_for "every job is finished" have_finished "${others[@]}"
+  stop_workers "${others[@]}"
   wait_until_idle
+  expect_same_counts killed "$(wc -l <"$out/victim")" "${others[@]}"
   echo "a worker was killed with $(wc -l <"$out/victim") jobs; all $job_count were finished;" \
-    "6 slots have served $(grep -c ': opened$' "$printed") connections"
+    "the slots have served $(grep -c ': opened$' "$printed") connections"
 }
 
 # A worker acknowledges jobs after their locks have expired, and another worker has acquired them.
@@ -185,6 +208,25 @@ logs_refused_acknowledgements() {
   stop_workers late direct
   wait_until_idle
   grep -m 1 '^refused: acknowledgements of late .*INVALID_RECORD_STATE' "$printed" || fail "the refusal was not logged"
+  [ "$(summary "jobs of late" | cut -d , -f 2,5)" = " 0 accepted, $(wc -l <"$out/late") in doubt" ] ||
+    fail "the refused jobs are not in doubt: $(summary "jobs of late")"
+}
+
+# A batch without a codec, and one in each of the four codecs, pass in both directions. The first is damaged on the broker's disk.
+validates_batches() {
+  local segment
+  segment=$("$cluster" dir "$host")/1/data/codecs-0/00000000000000000000.log
+  tool topics --create --topic codecs --partitions 1
+  create_group codecs
+  boot 1 "$host"
+  client produce_in_all_codecs "$gateway" codecs
+  (($(wc -c <"$segment") < 75000)) || fail "librdkafka has not compressed four of five batches of 50 KB"
+  printf damaged | dd of="$segment" bs=1 seek=200 conv=notrunc status=none
+  client accept "$gateway" codecs codecs 500
+  wait_until_idle
+  [ "$(summary Produce)" = "5 batches, 500 records, 0 damaged batches" ] || fail "Produce: $(summary Produce)"
+  [ "$(summary ShareFetch)" = "5 batches, 400 records, 1 damaged batches" ] || fail "ShareFetch: $(summary ShareFetch)"
+  echo "the firmware has validated batches in all codecs, and found the damaged one"
 }
 
 reports_offsets() {

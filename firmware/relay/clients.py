@@ -31,9 +31,19 @@ def produce(bootstrap: str, count: str) -> None:
     assert producer.flush(TIMEOUT_SECONDS) == 0
 
 
-def join(bootstrap: str, group: str) -> Any:
+def produce_in_all_codecs(bootstrap: str, topic: str) -> None:
+    """Writes a batch of 100 jobs without a codec, and one in each codec."""
+    for codec in ["none", "gzip", "snappy", "lz4", "zstd"]:
+        producer = kafka.Producer(config(bootstrap) | {"linger.ms": 100_000, "batch.num.messages": 100, "compression.type": codec})
+        producer.list_topics(topic, TIMEOUT_SECONDS)
+        for job in range(100):
+            producer.produce(topic, value_of(job), partition=0)
+        assert producer.flush(TIMEOUT_SECONDS) == 0
+
+
+def join(bootstrap: str, group: str, topic: str = TOPIC) -> Any:
     consumer = kafka.ShareConsumer(config(bootstrap) | {"group.id": group, "share.acknowledgement.mode": "explicit"})
-    consumer.subscribe([TOPIC])
+    consumer.subscribe([topic])
     return consumer
 
 
@@ -74,6 +84,18 @@ def hold(bootstrap: str, group: str, stop_file: str, delivery: str = "1") -> Non
                     time.sleep(0.2)
             for message in messages:
                 consumer.acknowledge(message, kafka.AcknowledgeType.ACCEPT)
+        consumer.commit_sync(TIMEOUT_SECONDS)
+
+
+def accept(bootstrap: str, group: str, topic: str, count: str) -> None:
+    """Accepts that many records. By default, librdkafka verifies no checksum."""
+    with join(bootstrap, group, topic) as consumer:
+        left = int(count)
+        while left > 0:
+            for message in consumer.poll(0.5):
+                assert not message.error(), message.error()
+                consumer.acknowledge(message, kafka.AcknowledgeType.ACCEPT)
+                left -= 1
         consumer.commit_sync(TIMEOUT_SECONDS)
 
 
@@ -135,6 +157,8 @@ def silent_broker(address: str) -> None:
         time.sleep(3600)
 
 
-COMMANDS: list[Callable[..., None]] = [produce, work, hold, consume, long_metadata, brokers, pipeline, silent_broker]
+COMMANDS: list[Callable[..., None]] = [
+    produce, produce_in_all_codecs, work, hold, accept, consume, long_metadata, brokers, pipeline, silent_broker,
+]
 
 {command.__name__: command for command in COMMANDS}[sys.argv[1]](*sys.argv[2:])

@@ -13,9 +13,6 @@ const GUEST: Ipv4Addr = Ipv4Addr::new(10, 0, 2, 15);
 /// The computer that runs QEMU, with the services on its loopback interface.
 pub const HOST: Ipv4Addr = Ipv4Addr::new(10, 0, 2, 2);
 
-/// The first ephemeral port.
-pub const FIRST_LOCAL_PORT: u16 = 49_152;
-
 /// Starts the clock and the network controller. This works once.
 pub fn start() -> (Nic, Interface) {
     clock::start(&mut Peripherals::take().expect("taken once").SYST);

@@ -1,6 +1,6 @@
 //! One TCP socket of smoltcp, as the [`Connector`] of a client. It polls instead of using interrupts.
 
-use crate::network::{self, FIRST_LOCAL_PORT, HOST};
+use crate::network::{self, HOST};
 use crate::nic::{MAX_WINDOW, Nic};
 use crate::place;
 use core::cell::RefCell;
@@ -12,6 +12,9 @@ use kafka_view_client::adapters::Connector;
 use kafka_view_client::{Address, NetworkError};
 use smoltcp::iface::{Interface, SocketHandle, SocketSet, SocketStorage};
 use smoltcp::socket::tcp::{Socket, SocketBuffer, State};
+
+/// The first ephemeral port.
+const FIRST_LOCAL_PORT: u16 = 49_152;
 
 /// The bootstrap list for a broker on the computer that runs QEMU.
 pub fn bootstrap(port: u16) -> String<24> {

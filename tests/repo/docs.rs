@@ -52,11 +52,16 @@ fn the_page_on_share_groups_shows_the_member_that_the_tests_run() {
 #[test]
 fn the_page_on_poll_loops_shows_the_code_of_the_firmware() {
     let page = read("docs/relay-firmware.md");
-    for file in ["firmware/src/bin/relay/slot.rs", "firmware/src/bin/relay/jobs.rs"] {
+    for file in ["firmware/relay/src/slot.rs", "firmware/relay/src/jobs.rs"] {
         let source = read(file);
         let (_module_docs, code) = source.split_once("\n\n").unwrap();
         assert!(page.contains(&format!("```rust\n{code}```")), "docs/relay-firmware.md differs from {file}");
     }
+}
+
+#[test]
+fn a_counter_of_jobs_for_each_group_takes_at_most_50_lines() {
+    assert!(read("firmware/relay/src/jobs.rs").lines().count() <= 50);
 }
 
 /// A comment, script or manifest names a page by its path from the root, or from its own folder.

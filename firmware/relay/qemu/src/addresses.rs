@@ -3,7 +3,6 @@
 use core::cell::RefCell;
 use core::sync::atomic::{AtomicI32, AtomicU16, Ordering::Relaxed};
 use cortex_m::interrupt::{self, Mutex};
-use emulator::say;
 use heapless::HistoryBuf;
 use kafka_view::rewrite::Address;
 
@@ -32,7 +31,7 @@ pub fn advertise(broker: Address<'_>) -> Option<(&'static str, u16)> {
         let mut logged = LOGGED.borrow(section).borrow_mut();
         if !logged.contains(&id) {
             logged.write(id);
-            say!("not served: broker {id} at {}:{}", broker.host, broker.port);
+            log::warn!("not served: broker {id} at {}:{}", broker.host, broker.port);
         }
     });
     None

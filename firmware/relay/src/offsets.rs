@@ -1,8 +1,8 @@
 //! Keeps the committed offsets that clients have fetched most recently.
 
-use emulator::say;
 use heapless::{String, Vec, format};
 use kafka_view::messages::offset_fetch::CommittedOffset;
+use log::{info, warn};
 
 /// The group, the topic and the partition index, separated by spaces.
 type Partition = String<60>;
@@ -15,7 +15,7 @@ impl Offsets {
     pub fn keep(&mut self, committed: CommittedOffset<'_>) {
         let Ok(Some(offset)) = committed.offset else { return };
         let Some(partition) = partition_of(committed) else {
-            say!("not kept: an offset whose group and topic have long names");
+            warn!("not kept: an offset whose group and topic have long names");
             return;
         };
         self.0.retain(|(other, _)| *other != partition);
@@ -25,9 +25,9 @@ impl Offsets {
         _ = self.0.push((partition, offset));
     }
 
-    pub fn print(&self) {
+    pub fn log(&self) {
         for (partition, offset) in &self.0 {
-            say!("offset {partition}: {offset}");
+            info!("offset {partition}: {offset}");
         }
     }
 }

@@ -1,7 +1,12 @@
 //! Relays one connection after another between two sockets of smoltcp. docs/relay-firmware.md shows and explains this code.
 
+use core::cell::Cell;
 use core::ops::Range;
-use kafka_view::relay::{self, Memory, Observer, Relay, RelayError, RequestObserver, RequestStep, ResponseStep};
+use kafka_view::ApiKey;
+use kafka_view::relay::{
+    self, AcknowledgementTap, ConfirmationTap, JobCounter, JobMemory, Memory, MessageHead, Relay, RelayError,
+    RequestStep, ResponseStep, Tap,
+};
 use kafka_view::rewrite::Address;
 use smoltcp::iface::{Context, SocketHandle, SocketSet};
 use smoltcp::socket::tcp::{self, Socket};
@@ -12,16 +17,29 @@ const IN_FLIGHT: usize = 128;
 const KEEP_ALIVE: Duration = Duration::from_secs(10);
 const TIMEOUT: Duration = Duration::from_secs(40);
 
+/// smoltcp announces a larger window only if it has doubled. So the last ACK of a burst waits until the slot has emptied the buffer.
+const BROKER_ACK_DELAY: Duration = Duration::from_millis(5);
+
 /// Returns the host and the port at which clients reach a broker.
 pub type Advertise = fn(Address<'_>) -> Option<(&'static str, u16)>;
 
 pub struct Buffers {
-    relay: Memory<256, 1024, 256, IN_FLIGHT>,
-    request_observer: [u8; 256],
+    relay: Memory<256, 2048, 0, IN_FLIGHT>,
+    jobs: JobMemory<256, 1>,
+    delivery: Delivery,
 }
 
 impl Buffers {
-    pub const EMPTY: Self = Buffers { relay: Memory::with_sizes(), request_observer: [0; 256] };
+    pub const fn empty() -> Self {
+        Buffers { relay: Memory::with_sizes(), jobs: JobMemory::with_sizes(), delivery: Delivery::new() }
+    }
+}
+
+/// What looks at the messages of a slot. `()` is no tap.
+pub struct Taps<R, O, C: 'static> {
+    pub requests: R,
+    pub responses: O,
+    pub jobs: &'static C,
 }
 
 /// The sockets of a slot, and their addresses.
@@ -34,10 +52,11 @@ pub struct Route {
     pub local_ports: Range<u16>,
 }
 
-pub struct Slot<O> {
-    requests: relay::Requests<'static, RequestObserver<'static, O>>,
-    responses: relay::Responses<'static, Advertise, O>,
+pub struct Slot<R, O, C: 'static> {
+    requests: relay::Requests<'static, (R, AcknowledgementTap<'static, C>)>,
+    responses: relay::Responses<'static, Advertise, ((O, &'static Delivery), ConfirmationTap<'static, C>)>,
     in_flight: relay::RequestsInFlight<IN_FLIGHT>,
+    delivery: &'static Delivery,
     route: Route,
     local_port: u16,
     state: State,
@@ -57,16 +76,17 @@ pub enum Event {
     Opened,
     BrokerUnreachable,
     Failed(RelayError),
-    Closed,
+    Closed { has_cut_share_fetch: bool },
 }
 
-impl<O: Observer + Copy> Slot<O> {
-    pub fn new(buffers: &'static mut Buffers, route: Route, advertise: Advertise, observer: O) -> Self {
-        let relay = Relay::with_observer(&mut buffers.relay, advertise, observer);
-        let relay = relay.observe_requests(&mut buffers.request_observer, observer);
+impl<R: Tap, O: Tap, C: JobCounter> Slot<R, O, C> {
+    pub fn new(buffers: &'static mut Buffers, route: Route, advertise: Advertise, taps: Taps<R, O, C>) -> Self {
+        let delivery = &buffers.delivery;
+        let relay = Relay::with_taps(&mut buffers.relay, advertise, taps.requests, (taps.responses, delivery));
+        let relay = relay.count_jobs(&mut buffers.jobs, taps.jobs);
         let (requests, responses, in_flight) = relay.split();
         let local_port = route.local_ports.start;
-        Slot { requests, responses, in_flight, route, local_port, state: State::Listening }
+        Slot { requests, responses, in_flight, delivery, route, local_port, state: State::Listening }
     }
 
     /// Does all that is possible without waiting. Call it after each `Interface::poll`.
@@ -82,7 +102,7 @@ impl<O: Observer + Copy> Slot<O> {
     fn accept(&mut self, context: &mut Context, sockets: &mut SocketSet<'_>) -> Option<Event> {
         let client: &mut Socket = sockets.get_mut(self.route.client);
         if !client.is_open() {
-            configure(client);
+            configure(client, None);
             client.listen(self.route.listen_port).expect("the port is not 0");
         }
         if !client.may_send() {
@@ -94,7 +114,7 @@ impl<O: Observer + Copy> Slot<O> {
             self.local_port = self.route.local_ports.start;
         }
         let broker: &mut Socket = sockets.get_mut(self.route.broker);
-        configure(broker);
+        configure(broker, Some(BROKER_ACK_DELAY));
         // After an error, the socket is still closed, which the next poll reports.
         _ = broker.connect(context, self.route.broker_address, self.local_port);
         self.state = State::Connecting;
@@ -127,13 +147,15 @@ impl<O: Observer + Copy> Slot<O> {
                     None => return Ok(()),
                 },
                 ResponseStep::Send(bytes) => {
-                    let unsent = send(sockets.get_mut(self.route.client), bytes);
+                    let client: &mut Socket = sockets.get_mut(self.route.client);
+                    let unsent = send(client, bytes);
+                    self.delivery.forwarded(bytes.len() - unsent, client);
                     if unsent > 0 {
                         self.responses.unsent(unsent);
                         return Ok(());
                     }
                 }
-                ResponseStep::Flush => {}
+                ResponseStep::Flush => self.delivery.end_response(),
                 ResponseStep::Closed => {
                     self.close(sockets);
                     return Ok(());
@@ -157,7 +179,9 @@ impl<O: Observer + Copy> Slot<O> {
                     }
                 }
                 RequestStep::Flush => {}
-                RequestStep::Wait => break,
+                RequestStep::Wait if sockets.get::<Socket>(self.route.client).is_open() => break,
+                // The response that the request waits for may never come, and no read would notice that the client is gone.
+                RequestStep::Wait => self.half_close(sockets),
                 RequestStep::Closed => self.half_close(sockets),
             }
         }
@@ -187,13 +211,72 @@ impl<O: Observer + Copy> Slot<O> {
             return None;
         }
         self.state = State::Listening;
-        Some(Event::Closed)
+        Some(Event::Closed { has_cut_share_fetch: self.delivery.is_cut(sockets.get(self.route.client)) })
     }
 }
 
-fn configure(socket: &mut Socket<'_>) {
+/// Finds out whether the client has received all of the latest ShareFetch response. It counts the bytes of responses.
+struct Delivery {
+    forwarded: Cell<u64>,
+    /// The forwarded bytes that the client's socket has taken. The others were dropped.
+    queued: Cell<u64>,
+    share_fetch: Cell<ShareFetch>,
+}
+
+#[derive(Clone, Copy)]
+enum ShareFetch {
+    None,
+    Passing,
+    EndedAt(u64),
+}
+
+impl Tap for &Delivery {
+    fn begin(&mut self, head: &MessageHead<'_>) {
+        if head.api_key == ApiKey::SHARE_FETCH {
+            self.share_fetch.set(ShareFetch::Passing);
+        }
+    }
+
+    fn read(&mut self, _: &[u8]) {}
+
+    fn reset(&mut self) {
+        self.forwarded.set(0);
+        self.queued.set(0);
+        self.share_fetch.set(ShareFetch::None);
+    }
+}
+
+impl Delivery {
+    const fn new() -> Self {
+        Delivery { forwarded: Cell::new(0), queued: Cell::new(0), share_fetch: Cell::new(ShareFetch::None) }
+    }
+
+    fn forwarded(&self, len: usize, client: &Socket<'_>) {
+        self.forwarded.set(self.forwarded.get() + len as u64);
+        if client.may_send() {
+            self.queued.set(self.forwarded.get());
+        }
+    }
+
+    fn end_response(&self) {
+        if let ShareFetch::Passing = self.share_fetch.get() {
+            self.share_fetch.set(ShareFetch::EndedAt(self.forwarded.get()));
+        }
+    }
+
+    /// A closed socket keeps the bytes that its peer has not acknowledged.
+    fn is_cut(&self, client: &Socket<'_>) -> bool {
+        match self.share_fetch.get() {
+            ShareFetch::None => false,
+            ShareFetch::Passing => true,
+            ShareFetch::EndedAt(end) => self.queued.get() - (client.send_queue() as u64) < end,
+        }
+    }
+}
+
+fn configure(socket: &mut Socket<'_>, ack_delay: Option<Duration>) {
     socket.set_nagle_enabled(false);
-    socket.set_ack_delay(None);
+    socket.set_ack_delay(ack_delay);
     socket.set_keep_alive(Some(KEEP_ALIVE));
     socket.set_timeout(Some(TIMEOUT));
 }
