@@ -273,10 +273,15 @@ pub enum EncodeErrorKind {
     /// A Produce, ShareFetch or ShareAcknowledge request lists a partition twice, in the same entry of its topic or in another
     /// one. Kafka would report success, but ignore the records or acknowledgements of the earlier one.
     ///
-    /// Topics are compared by name up to Produce 12, and otherwise by ID. Of a name that exceeds Kafka's limit, only the first
-    /// 250 bytes count. Arrays from a view are not checked, even if [`encode_with`](crate::Array::encode_with) changes them. To
-    /// skip the check, use [`UncheckedPartitions`](crate::UncheckedPartitions).
+    /// Topics are compared by name up to Produce 12, and otherwise by ID. A request is not checked if its array of topics is a
+    /// view's array, even if [`encode_with`](crate::Array::encode_with) changes it. To skip the check, use
+    /// [`UncheckedPartitions`](crate::UncheckedPartitions).
     DuplicatePartition,
+    /// A request has more than 10,000 partitions or entries of topics, which are too many to check for a
+    /// [`DuplicatePartition`](Self::DuplicatePartition). A request with a single entry has no limit if its partitions ascend.
+    ///
+    /// Split the request, or rule out repeats yourself and encode it as [`UncheckedPartitions`](crate::UncheckedPartitions).
+    TooManyPartitions,
 }
 
 impl EncodeError {
@@ -322,6 +327,9 @@ impl fmt::Display for EncodeErrorKind {
                 EncodeErrorKind::WrongType => "value does not fit the field's type",
                 EncodeErrorKind::ElementsChanged => "data changed during encoding",
                 EncodeErrorKind::DuplicatePartition => "a partition is listed twice",
+                EncodeErrorKind::TooManyPartitions => {
+                    "too many partitions to check for repeats: split the request, or use UncheckedPartitions"
+                }
                 EncodeErrorKind::BufferTooSmall { needed } => {
                     return write!(f, "buffer too small: {needed} bytes are needed");
                 }

@@ -34,6 +34,7 @@ pub(crate) use array_iter::debug_list;
 pub(crate) use buffer::Buffer;
 #[cfg(feature = "alloc")]
 pub(crate) use buffer::append_with;
+pub(crate) use element::ElementFns;
 pub use element::{Element, Transcode};
 pub use encode_with::{ElementPlace, EncodeWith, WrittenElement};
 pub use fixed::Fixed;
@@ -45,7 +46,6 @@ pub use pieces::Pieces;
 pub(crate) use reader::SMALL;
 pub use reader::{Read, Reader};
 pub use records_field::Records;
-pub(crate) use repeat_search::NameBuffer;
 pub use repeat_search::RepeatSearch;
 pub use search::Search;
 pub use short_structs::FlatLayout;

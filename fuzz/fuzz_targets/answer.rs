@@ -74,16 +74,17 @@ fn check_answer(request: OffsetFetchRequestView<'_>, version: i16) {
     assert_eq!(Vec::from_iter(found), expected);
 }
 
-/// Generates every level of the request's arrays, each with another kind of source.
+/// Generates every level of the request's arrays, each with another kind of source. The request may repeat a partition, so its
+/// topics must come from `encode_with`.
 fn check_generated(request: ShareFetchRequestView<'_>, version: i16) {
-    let topics = array_from_fn(|topics| {
-        for topic in request.topics {
-            let partitions = topic.partitions.encode_with(|partition, place| {
+    let topics = request.topics.encode_with(|topic, place| {
+        let partitions = array_from_fn(|partitions| {
+            for partition in topic.partitions {
                 let batches = array_from_iter(partition.acknowledgement_batches);
-                place.write(FetchPartition { acknowledgement_batches: (&batches).into(), ..partition.into() })
-            });
-            topics.push(FetchTopic { partitions: (&partitions).into(), ..topic.into() });
-        }
+                partitions.push(FetchPartition { acknowledgement_batches: (&batches).into(), ..partition.into() });
+            }
+        });
+        place.write(FetchTopic { partitions: (&partitions).into(), ..topic.into() })
     });
     let generated = ShareFetchRequest { topics: (&topics).into(), ..request.into() };
     let bytes = encode_checked(&generated, version);

@@ -1,8 +1,8 @@
 //! Produce: appends records to partitions.
 
-use crate::Items;
-use crate::message::{is_identified, repeats_partition};
-use crate::wire::{NameBuffer, Search};
+use crate::message::{check_partitions, is_identified};
+use crate::wire::Search;
+use crate::{EncodeErrorKind, Items};
 
 message! {
     /// Appends records to partitions. Producers send it to the partition leaders.
@@ -11,7 +11,7 @@ message! {
     /// to the transaction (KIP-890). Version 13 replaces topic names with topic IDs (KIP-516).
     request ProduceRequest, ProduceRequestView, ProduceRequestEvent:
         key 0, versions 0..=13, flexible 9.., listeners broker; topics identified_in; old_transactions last_without_adding;
-        distinct topic_data by has_repeat {
+        distinct topic_data by check_repeats {
         /// The transactional ID; null outside transactions (KIP-98).
         TransactionalId transactional_id: string nullable @(3..) = null, entity(transactionalId);
         /// 0 no response, 1 wait for the leader, -1 wait for all in-sync replicas.
@@ -131,9 +131,9 @@ impl<'a> ProduceRequest<'a> {
         self.transactional_id.map(|_| 11)
     }
 
-    fn has_repeat(&self, version: i16, message_len: usize) -> bool {
-        let name = NameBuffer::default();
-        repeats_partition(&self.topic_data, (version < FIRST_WITH_IDS).then_some(&name), message_len)
+    #[inline]
+    fn check_repeats(&self, version: i16) -> Result<(), EncodeErrorKind> {
+        check_partitions(&self.topic_data, |topic| topic.partition_data.len(), version)
     }
 }
 
@@ -141,7 +141,8 @@ impl TopicProduceData<'_> {
     #[inline]
     fn matches(&self, search: Search<'_>) -> bool {
         if let Search::Repeated(repeats) = search {
-            return repeats.enter_named_topic(self.name, &self.topic_id) && self.partition_data.contains(search);
+            let identity = if repeats.version >= FIRST_WITH_IDS { &self.topic_id.0 } else { self.name.as_bytes() };
+            return repeats.stops_in(identity, self.partition_data.len(), || self.partition_data.contains(search));
         }
         search.is_lost_unless(|version| is_identified(self.name, self.topic_id, version >= FIRST_WITH_IDS))
     }
@@ -150,6 +151,6 @@ impl TopicProduceData<'_> {
 impl PartitionProduceData<'_> {
     #[inline]
     fn matches(&self, search: Search<'_>) -> bool {
-        matches!(search, Search::Repeated(repeats) if repeats.is_repeated_by(self.index))
+        matches!(search, Search::Repeated(repeats) if repeats.stops_at(self.index))
     }
 }

@@ -4,7 +4,7 @@
 
 use super::share_error::ShareError;
 use crate::messages::share_fetch::{AcknowledgeType, AcknowledgementBatch, AcknowledgementBatchView};
-use crate::wire::Items;
+use crate::wire::{Array, ElementFns, Items, Search, Write};
 use core::mem;
 use core::ops::RangeInclusive;
 use zerocopy::big_endian::I64;
@@ -286,8 +286,14 @@ impl<'a, const N: usize> From<&'a Acknowledgements<N>>
     for Items<'a, AcknowledgementBatch<'a>, AcknowledgementBatchView<'a>>
 {
     fn from(acks: &'a Acknowledgements<N>) -> Self {
-        Items::encoded(acks.entries().as_bytes(), acks.len)
+        Items::encoded(acks.entries().as_bytes(), acks.len, &const { ElementFns::copying(contains_type) })
     }
+}
+
+/// Whether `search` finds the type of any entry.
+fn contains_type(entries: &Array<'_, ()>, search: Search<'_>) -> bool {
+    let (entries, _) = entries.as_bytes().as_chunks::<{ size_of::<Entry>() }>();
+    entries.iter().any(|entry| entry[mem::offset_of!(Entry, acknowledge_type)].cast_signed().is_found_by(search))
 }
 
 show!([const N: usize] Acknowledgements<N>, |acks| { batches: Items::from(acks) });

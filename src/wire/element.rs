@@ -1,6 +1,6 @@
 //! Connects the elements of arrays in views with their values.
 
-use super::{Read, Reader, Str, Write, Writer};
+use super::{Array, Read, Reader, Search, Str, Write, Writer};
 
 /// What an array in a view can have as elements: views, strings and numbers. Generic functions need it as a bound.
 ///
@@ -29,11 +29,42 @@ pub trait Transcode {
     type Value<'a>: Write + From<Self::View<'a>>;
 }
 
+/// The code that depends on the element type of an array in wire format.
+///
+/// It is called through pointers, so only programs that encode what they decoded link the readers of the elements.
+pub(crate) struct ElementFns {
+    /// Writes a number of elements in the writer's version.
+    pub(super) transcode: fn(Reader<'_>, u32, &mut Writer<'_>),
+    /// Whether the search finds any element.
+    pub(super) contains: fn(&Array<'_, ()>, Search<'_>) -> bool,
+}
+
+impl ElementFns {
+    /// For the elements of a view's array.
+    pub(super) const fn of<V: Transcode>() -> Self {
+        ElementFns { transcode: transcode::<V>, contains: contains::<V> }
+    }
+
+    /// For a struct that has the same flexible layout in every version, so that its bytes can be copied.
+    pub(crate) const fn copying(contains: fn(&Array<'_, ()>, Search<'_>) -> bool) -> Self {
+        ElementFns { transcode: |r, _, w| w.raw(r.rest()), contains }
+    }
+}
+
 /// Reads `count` elements and writes them in the writer's version, without a slice of values in between.
-pub fn transcode<V: Transcode>(mut r: Reader<'_>, count: u32, w: &mut Writer<'_>) {
+fn transcode<V: Transcode>(mut r: Reader<'_>, count: u32, w: &mut Writer<'_>) {
     for _ in 0..count {
         V::Value::from(V::View::read(&mut r)).write(w);
     }
+}
+
+fn contains<V: Transcode>(array: &Array<'_, ()>, search: Search<'_>) -> bool {
+    for view in array.cast::<V::View<'_>>() {
+        if V::Value::from(view).is_found_by(search) {
+            return true;
+        }
+    }
+    false
 }
 
 impl Transcode for Str<'_> {

@@ -8,8 +8,8 @@ impl<'a, T: Element<'a>> Array<'a, T> {
     /// **`change` must only read**, because it may run several times for an element, or not at all.
     ///
     /// `change` gets an element and the place where it writes the new one. It can use local buffers, and change an array
-    /// inside the element in the same way. [`Items`](Items#generated-elements) has the rules for such arrays. Like the view's
-    /// own array, the result is not checked for [repeated partitions](crate::EncodeErrorKind::DuplicatePartition).
+    /// inside the element in the same way. [`Items`](Items#generated-elements) has the rules for such arrays. If the result is a
+    /// request's array of topics, nothing in it is checked for [repeated partitions](crate::EncodeErrorKind::DuplicatePartition).
     ///
     /// ```
     /// use kafka_view::messages::metadata::{MetadataRequest, MetadataRequestTopic, MetadataRequestView};

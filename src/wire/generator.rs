@@ -25,6 +25,9 @@ pub(super) trait DynGenerator: Sync {
 
     /// Whether `search` finds any element.
     fn contains(&self, search: Search<'_>) -> bool;
+
+    /// Returns [`Generator::IS_FROM_VIEW`].
+    fn is_from_view(&self) -> bool;
 }
 
 impl<G: Generator> DynGenerator for G {
@@ -37,12 +40,13 @@ impl<G: Generator> DynGenerator for G {
     }
 
     fn contains(&self, search: Search<'_>) -> bool {
-        if G::IS_FROM_VIEW && matches!(search, Search::Repeated(_)) {
-            return false;
-        }
         let mut sink = ElementSink::new(Purpose::Search(search));
         self.run(&mut sink);
         matches!(sink.purpose, Purpose::Found)
+    }
+
+    fn is_from_view(&self) -> bool {
+        G::IS_FROM_VIEW
     }
 }
 

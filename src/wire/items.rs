@@ -1,8 +1,8 @@
 //! Arrays in values.
 
 use super::{
-    Array, ArrayIter, Generator, Read, Reader, Search, Transcode, Write, Writer, array_iter::have_same_elements,
-    debug_list, element::transcode, generator::DynGenerator,
+    Array, ArrayIter, ElementFns, Generator, Read, Search, Transcode, Write, Writer, array_iter::have_same_elements,
+    debug_list, generator::DynGenerator,
 };
 use crate::error::clamp;
 use core::panic::{RefUnwindSafe, UnwindSafe};
@@ -36,8 +36,7 @@ use core::{fmt, marker::PhantomData};
 ///   twice or lose it. Act first, and then encode the results.
 /// - In a Produce, ShareFetch or ShareAcknowledge request, it also runs for the check for
 ///   [repeated partitions](crate::EncodeErrorKind::DuplicatePartition). One topic with ascending partitions adds one run to each
-///   pass of the encoder. Several such topics add one run each. Any other order adds up to one run for each partition. Both take
-///   quadratic time.
+///   pass of the encoder. Other requests add one run for every 128 partitions, or for every 16 on a microcontroller.
 /// - It should yield the same elements each time. If it does not, you get either a well-formed message or
 ///   [`ElementsChanged`](crate::EncodeErrorKind::ElementsChanged).
 /// - It must be [`Sync`], so that an asynchronous task can hold the message while it waits.
@@ -54,9 +53,8 @@ enum Elements<'a, T, V> {
 /// Elements that are not in a slice of values. Their type is erased, so that all arrays share the code that writes them.
 #[derive(Clone, Copy)]
 enum Untyped<'a> {
-    /// `transcode` is [`transcode`] for these elements. As a pointer, it is only linked into programs that encode what they
-    /// decoded.
-    Decoded { array: Array<'a, ()>, transcode: fn(Reader<'_>, u32, &mut Writer<'_>) },
+    /// Elements in wire format.
+    Decoded { array: Array<'a, ()>, fns: &'static ElementFns },
     /// At least one element.
     Generated { count: u32, source: &'a dyn DynGenerator },
 }
@@ -66,10 +64,9 @@ impl<'a, T, V> Items<'a, T, V> {
         Items(Elements::Untyped(elements, PhantomData))
     }
 
-    /// Elements in wire format, for a struct that has the same flexible layout in every version.
-    pub(crate) fn encoded(bytes: &'a [u8], count: usize) -> Self {
-        let array = Array::new(bytes, clamp(count), 0, true);
-        Self::untyped(Untyped::Decoded { array, transcode: |r, _, w| w.raw(r.rest()) })
+    /// Elements in the wire format of a flexible version.
+    pub(crate) fn encoded(bytes: &'a [u8], count: usize, fns: &'static ElementFns) -> Self {
+        Self::untyped(Untyped::Decoded { array: Array::new(bytes, clamp(count), 0, true), fns })
     }
 
     /// The elements of a source, which must push values of the type `T`.
@@ -99,6 +96,12 @@ impl<'a, T, V> Items<'a, T, V> {
         }
     }
 
+    /// Whether the elements are those of a view's array, or replace them one by one.
+    #[inline]
+    pub(crate) fn is_from_view(&self) -> bool {
+        self.as_array().is_some() || self.source().is_some_and(DynGenerator::is_from_view)
+    }
+
     /// The number of elements.
     #[must_use]
     pub const fn len(&self) -> usize {
@@ -125,19 +128,15 @@ impl<'a, T: Copy + From<V>, V: Read<'a>> Items<'a, T, V> {
         };
         ItemsIter { slice, array: array.iter() }
     }
+}
 
+impl<T: Write, V> Items<'_, T, V> {
     /// Whether `search` finds any element, including generated ones.
     #[inline]
-    pub(crate) fn contains(&self, search: Search<'_>) -> bool
-    where
-        T: Write,
-    {
+    pub(crate) fn contains(&self, search: Search<'_>) -> bool {
         match &self.0 {
             Elements::Slice(slice) => slice.iter().any(|value| value.is_found_by(search)),
-            Elements::Untyped(Untyped::Decoded { .. }, _) if matches!(search, Search::Repeated(_)) => false,
-            Elements::Untyped(Untyped::Decoded { array, .. }, _) => {
-                array.cast::<V>().iter().any(|view| T::from(view).is_found_by(search))
-            }
+            Elements::Untyped(Untyped::Decoded { array, fns }, _) => (fns.contains)(array, search),
             Elements::Untyped(Untyped::Generated { source, .. }, _) => source.contains(search),
         }
     }
@@ -219,7 +218,7 @@ impl<'a, T, V> From<&'a alloc::vec::Vec<T>> for Items<'a, T, V> {
 
 impl<'a, T: From<V>, V: Transcode> From<Array<'a, V>> for Items<'a, T, V> {
     fn from(array: Array<'a, V>) -> Self {
-        Self::untyped(Untyped::Decoded { array: array.cast(), transcode: transcode::<V> })
+        Self::untyped(Untyped::Decoded { array: array.cast(), fns: &const { ElementFns::of::<V>() } })
     }
 }
 
@@ -319,7 +318,7 @@ impl Untyped<'_> {
 
     fn write_each(&self, w: &mut Writer<'_>) {
         match self {
-            Untyped::Decoded { array, transcode } => transcode(array.reader(), array.count(), w),
+            Untyped::Decoded { array, fns } => (fns.transcode)(array.reader(), array.count(), w),
             Untyped::Generated { source, .. } => source.write(w),
         }
     }

@@ -1,131 +1,169 @@
-//! One pass of the search for a partition that a request lists twice.
+//! Searches a request for a partition that it lists twice.
 //!
-//! A generated topic exists only while its closure pushes it. The closure may hold a lock then, so it must not run again until
-//! it has returned. Each pass therefore copies the identity of one partition, and compares it with the partitions after it.
+//! A generated topic exists only while its closure pushes it, so the search keeps a *key* for each partition: a hash of its topic
+//! plus its index. A repeat always has the same key, and two partitions of one topic never do. For partitions of different topics,
+//! the chance is about 1 in 2^62.
+//!
+//! There is no heap for all keys. Each pass over the request keeps the next few in a table, and looks up all later ones.
 
-use super::{Str, Uuid};
-use core::cell::{Cell, RefCell};
+use super::SMALL;
+use crate::EncodeErrorKind;
+use core::cell::Cell;
 
-/// One byte more than Kafka allows in a topic name, so that no valid name equals the start of a longer one.
-const MAX_NAME_LEN: usize = 250;
+/// The most partitions, and the most entries of topics, that the search compares. It bounds the work, even if a peer chose them.
+const MAX_PARTITIONS: usize = 10_000;
 
-/// Room for a copy of a topic name.
-pub(crate) type NameBuffer = RefCell<heapless::Vec<u8, MAX_NAME_LEN>>;
+/// The number of keys that one pass keeps.
+const KEYS_PER_PASS: usize = if SMALL { 16 } else { 128 };
 
-/// Picks one partition of a request, and finds the later ones that repeat it.
-///
-/// An *entry* is an element of the request's array of topics. Several entries can have the same topic.
+/// The table is at most half full, so every lookup reaches an empty slot.
+const SLOTS: usize = 2 * KEYS_PER_PASS;
+
+/// A slot without a key.
+const EMPTY: u64 = 0;
+
+/// 2^64 divided by the golden ratio.
+const MULTIPLIER: u64 = 0x9e37_79b9_7f4a_7c15;
+
+/// A hash table with linear probing.
+type KeyTable = [Cell<u64>; SLOTS];
+
+/// One pass over the partitions of a request.
 pub struct RepeatSearch<'s> {
-    /// The number of entries so far.
-    entries_seen: Cell<usize>,
-    /// The first entry to search. Once a partition is picked, it is that partition's entry.
-    entry: Cell<usize>,
-    /// How many partitions come before the one to pick.
-    partitions_to_skip: Cell<usize>,
-    /// The topic of the picked partition, if the version has names.
-    name: Option<&'s NameBuffer>,
-    /// The same, if the version has IDs.
-    topic_id: Cell<Uuid>,
-    /// The index of the picked partition.
-    picked: Cell<Option<i32>>,
-    /// The highest index of the topic, from the picked partition on. It is `i32::MAX` until a partition is picked.
-    highest: Cell<i32>,
-    is_ascending: Cell<bool>,
-    has_other_topic: Cell<bool>,
+    /// The version of the request, which decides whether names or IDs identify its topics.
+    pub(crate) version: i16,
+    /// Without a table, the pass has one topic, and stops at the first index that does not ascend.
+    table: Option<&'s KeyTable>,
+    last_index: Cell<i64>,
+    /// The key of the current topic's partition 0.
+    topic_key: Cell<u64>,
+    /// The number of partitions whose keys earlier passes have kept.
+    checked: usize,
+    /// The number of partitions in this pass so far.
+    seen: Cell<usize>,
 }
 
 impl<'s> RepeatSearch<'s> {
-    /// Skips entries and then partitions, and picks the next partition. It compares topics by name if it gets a buffer, and
-    /// otherwise by ID.
+    /// Checks a request with `entries` elements in its array of topics. `stops` runs a pass, and returns whether it stopped early.
     #[inline]
-    pub(crate) fn new(entries_to_skip: usize, partitions_to_skip: usize, name: Option<&'s NameBuffer>) -> Self {
+    pub(crate) fn check(
+        version: i16,
+        entries: usize,
+        stops: &dyn Fn(&RepeatSearch<'_>) -> bool,
+    ) -> Result<(), EncodeErrorKind> {
+        if entries <= 1 && !stops(&RepeatSearch::new(version, None, 0)) {
+            return Ok(());
+        }
+        compare_keys(version, entries, stops)
+    }
+
+    #[inline]
+    fn new(version: i16, table: Option<&'s KeyTable>, checked: usize) -> Self {
         RepeatSearch {
-            entries_seen: Cell::new(0),
-            entry: Cell::new(entries_to_skip),
-            partitions_to_skip: Cell::new(partitions_to_skip),
-            name,
-            topic_id: Cell::new(Uuid::ZERO),
-            picked: Cell::new(None),
-            highest: Cell::new(i32::MAX),
-            is_ascending: Cell::new(true),
-            has_other_topic: Cell::new(false),
+            version,
+            table,
+            last_index: Cell::new(i64::MIN),
+            topic_key: Cell::new(0),
+            checked,
+            seen: Cell::new(0),
         }
     }
 
-    /// Moves on to the next entry, and returns whether to search its partitions.
+    /// Moves on to the next entry, and returns whether the pass stops in it.
+    ///
+    /// `identity` is the topic's name or ID. `search_partitions` calls [`stops_at`](Self::stops_at) for the `len` partitions.
     #[inline]
-    pub(crate) fn enter_topic(&self, topic_id: &Uuid) -> bool {
-        self.enter(|| self.topic_id.set(*topic_id), || self.topic_id.get() == *topic_id)
-    }
-
-    /// Same as [`enter_topic`](Self::enter_topic), for a request that has names in some versions.
-    #[inline]
-    pub(crate) fn enter_named_topic(&self, name: Str<'_>, topic_id: &Uuid) -> bool {
-        let Some(buffer) = self.name else { return self.enter_topic(topic_id) };
-        let name = name.as_bytes().get(..MAX_NAME_LEN).unwrap_or(name.as_bytes());
-        let keep_name = || {
-            if let Ok(mut copy) = buffer.try_borrow_mut() {
-                copy.clear();
-                let _ = copy.extend_from_slice(name); // it has been cut to fit
+    pub(crate) fn stops_in(&self, identity: &[u8], len: usize, search_partitions: impl FnOnce() -> bool) -> bool {
+        if self.table.is_some() {
+            let end = self.seen.get().saturating_add(len);
+            let is_beyond_limit = end > MAX_PARTITIONS;
+            if is_beyond_limit || end <= self.checked {
+                self.seen.set(end);
+                return is_beyond_limit;
             }
-        };
-        self.enter(keep_name, || buffer.try_borrow().is_ok_and(|copy| copy.as_slice() == name))
+            // The two highest bits keep every key from being `EMPTY`, whatever index is added.
+            self.topic_key.set(hash(identity) >> 2 | 1 << 62);
+        }
+        search_partitions()
     }
 
-    #[inline]
-    fn enter(&self, keep_topic: impl FnOnce(), is_same_topic: impl FnOnce() -> bool) -> bool {
-        let entry = self.entries_seen.get();
-        self.entries_seen.set(entry.wrapping_add(1));
-        if entry < self.entry.get() {
-            return false;
+    inline_on_hosts! {
+        /// Moves on to the next partition of the topic, and returns whether the pass stops there.
+        pub(crate) fn stops_at(&self, index: i32) -> bool {
+            let Some(table) = self.table else {
+                return self.last_index.replace(index.into()) >= index.into();
+            };
+            let position = self.seen.get();
+            self.seen.set(position.wrapping_add(1));
+            let Some(unchecked_before) = position.checked_sub(self.checked) else { return false };
+            let key = self.topic_key.get().wrapping_add(index.cast_unsigned().into());
+            look_up(table, key, unchecked_before < KEYS_PER_PASS)
         }
-        if self.picked.get().is_none() {
-            self.entry.set(entry);
-            keep_topic();
+    }
+}
+
+/// Runs passes until each key has been compared with all later ones. It is not inlined, so that other requests need no stack for the table.
+#[inline(never)]
+fn compare_keys(
+    version: i16,
+    entries: usize,
+    stops: &dyn Fn(&RepeatSearch<'_>) -> bool,
+) -> Result<(), EncodeErrorKind> {
+    if entries > MAX_PARTITIONS {
+        return Err(EncodeErrorKind::TooManyPartitions);
+    }
+    let mut checked = 0;
+    loop {
+        let table = [const { Cell::new(EMPTY) }; SLOTS];
+        let search = RepeatSearch::new(version, Some(&table), checked);
+        let has_stopped = stops(&search);
+        if search.seen.get() > MAX_PARTITIONS {
+            return Err(EncodeErrorKind::TooManyPartitions);
+        }
+        if has_stopped {
+            return Err(EncodeErrorKind::DuplicatePartition);
+        }
+        checked = checked.wrapping_add(KEYS_PER_PASS);
+        if checked >= search.seen.get() {
+            return Ok(());
+        }
+    }
+}
+
+/// Returns whether the table contains the key. Otherwise, it inserts the key if `keeps` is true.
+#[inline]
+fn look_up(table: &KeyTable, key: u64, keeps: bool) -> bool {
+    let mut at = (key.wrapping_mul(MULTIPLIER) >> const { u64::BITS - SLOTS.ilog2() }) as usize;
+    while let Some(slot) = table.get(at % SLOTS) {
+        if slot.get() == EMPTY {
+            if keeps {
+                slot.set(key);
+            }
+            break;
+        }
+        if slot.get() == key {
             return true;
         }
-        if is_same_topic() {
-            return true;
-        }
-        self.has_other_topic.set(true);
-        false
+        at = at.wrapping_add(1);
     }
+    false
+}
 
-    /// Moves on to the next partition of the topic, and returns whether it repeats the picked one.
-    #[inline]
-    pub(crate) fn is_repeated_by(&self, index: i32) -> bool {
-        if index > self.highest.get() {
-            self.highest.set(index);
-            return false;
-        }
-        if let Some(picked) = self.picked.get() {
-            self.is_ascending.set(false);
-            return index == picked;
-        }
-        if let Some(left) = self.partitions_to_skip.get().checked_sub(1) {
-            self.partitions_to_skip.set(left);
-            return false;
-        }
-        self.picked.set(Some(index));
-        self.highest.set(index);
-        false
-    }
+/// Hashes a name or an ID. It has no secret, so it protects against chance only.
+#[inline]
+fn hash(bytes: &[u8]) -> u64 {
+    let (words, rest) = bytes.as_chunks();
+    let hash = words.iter().fold(MULTIPLIER, |hash, word| mix(hash ^ u64::from_le_bytes(*word)));
+    // The leading 1 marks the length.
+    let last_word = rest.iter().fold(1, |word, byte| word << 8 | u64::from(*byte));
+    mix(hash ^ last_word)
+}
 
-    /// The position of the entry with the picked partition.
-    #[inline]
-    pub(crate) fn entry(&self) -> usize {
-        self.entry.get()
-    }
-
-    /// Whether the topic's partitions ascend from the picked one on, so that none of them repeats another.
-    #[inline]
-    pub(crate) fn is_ascending(&self) -> bool {
-        self.is_ascending.get()
-    }
-
-    /// Whether another topic follows the picked partition.
-    #[inline]
-    pub(crate) fn has_other_topic(&self) -> bool {
-        self.has_other_topic.get()
+inline_on_hosts! {
+    /// Folds a full product, so that the high bits of a word also change the low bits of the hash.
+    #[expect(clippy::cast_possible_truncation, reason = "it takes both halves")]
+    fn mix(word: u64) -> u64 {
+        let product = u128::from(word).wrapping_mul(MULTIPLIER.into());
+        product as u64 ^ (product >> 64) as u64
     }
 }

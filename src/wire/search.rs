@@ -19,7 +19,7 @@ pub enum Search<'s> {
     Success,
     /// An entry with any other error code.
     Failure,
-    /// A partition that repeats an earlier one. Arrays from a view are not searched, so that whatever decodes can be encoded.
+    /// A partition at which this pass of the check for repeats stops.
     Repeated(&'s RepeatSearch<'s>),
 }
 

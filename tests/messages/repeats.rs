@@ -1,13 +1,19 @@
-//! A Produce, ShareFetch or ShareAcknowledge request that lists a partition twice fails to encode, unless it comes from a view.
+//! A Produce, ShareFetch or ShareAcknowledge request that lists a partition twice fails to encode, unless its array of topics is a view's.
 
 use kafka_view::messages::produce::*;
-use kafka_view::messages::share_acknowledge::{AcknowledgePartition, AcknowledgeTopic, ShareAcknowledgeRequest};
+use kafka_view::messages::share_acknowledge::{
+    AcknowledgePartition, AcknowledgeTopic, ShareAcknowledgeRequest, ShareAcknowledgeRequestView,
+};
 use kafka_view::messages::share_fetch::{FetchPartition, FetchTopic, ShareFetchRequest, ShareFetchRequestView};
 use kafka_view::messages::{api_versions::ApiVersionsResponseView, header::RequestHeader};
 use kafka_view::{
     ApiKey, Decode, Encode, EncodeError, EncodeErrorKind, Request, UncheckedPartitions, Uuid, VersionError,
     array_from_fn, array_from_iter, frame,
 };
+use proptest::collection::vec;
+use proptest::prelude::*;
+use proptest::sample::Index;
+use proptest::test_runner::RngSeed;
 use std::collections::BTreeSet;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicI32, Ordering::Relaxed};
@@ -15,9 +21,16 @@ use std::sync::atomic::{AtomicI32, Ordering::Relaxed};
 /// A topic's name, and its partitions.
 type Entry<'a> = (&'a str, &'a [i32]);
 
+/// The number of partitions that one pass of the check keeps.
+const KEYS_PER_PASS: i32 = if cfg!(kafka_view_small) { 16 } else { 128 };
+
+/// The most partitions that the check compares.
+const LIMIT: i32 = 10_000;
+
+/// An ID that ends in a name of up to 16 bytes.
 fn id(name: &str) -> Uuid {
     let mut id = Uuid([1; 16]);
-    id.0[15] = name.as_bytes()[0];
+    id.0[16 - name.len()..].copy_from_slice(name.as_bytes());
     id
 }
 
@@ -38,6 +51,17 @@ fn is_refused<R: Encode>(request: &R, version: i16) -> bool {
     true
 }
 
+fn unchecked_body(request: &impl Request, version: i16) -> Vec<u8> {
+    let mut body = Vec::new();
+    UncheckedPartitions(request).append_to(version, &mut body).unwrap();
+    body
+}
+
+fn has_repeat(entries: &[Entry<'_>]) -> bool {
+    let mut seen = BTreeSet::new();
+    entries.iter().any(|(name, indexes)| indexes.iter().any(|index| !seen.insert((name, index))))
+}
+
 /// Calls `then` with a Produce request whose topics come from a closure, and its partitions from iterators.
 fn with_generated<T>(entries: &[Entry<'_>], on_run: impl Fn() + Sync, then: impl Fn(ProduceRequest<'_>) -> T) -> T {
     let lock = Mutex::new(());
@@ -54,7 +78,7 @@ fn with_generated<T>(entries: &[Entry<'_>], on_run: impl Fn() + Sync, then: impl
     then(ProduceRequest::new(&topics))
 }
 
-/// Whether the three requests refuse these entries. Slices and generated arrays must agree.
+/// Whether the three requests refuse these entries. Slices, generated arrays and the merged topics of views must agree.
 fn are_refused(entries: &[Entry<'_>]) -> bool {
     fn lists<T>(entries: &[Entry<'_>], partition: impl Fn(i32) -> T) -> Vec<Vec<T>> {
         Vec::from_iter(entries.iter().map(|(_, indexes)| Vec::from_iter(indexes.iter().copied().map(&partition))))
@@ -64,21 +88,47 @@ fn are_refused(entries: &[Entry<'_>]) -> bool {
     let partitions = lists(entries, partition);
     let topics = Vec::from_iter(names().zip(&partitions).map(|(name, list)| topic(name, id(name), list)));
     let produce = ProduceRequest::new(&topics);
+    // A gateway merges the requests of several devices, here with up to two entries each.
+    let bodies = Vec::from_iter(topics.chunks(2).map(|topics| unchecked_body(&ProduceRequest::new(topics), 12)));
+    let views = bodies.iter().flat_map(|body| ProduceRequestView::decode(body, 12).unwrap().topic_data);
+    let merged = Vec::from_iter(views.clone().map(TopicProduceData::from));
+    let merged_by_iterator = array_from_iter(views.clone());
+    let merged_and_changed = array_from_fn(|topics| {
+        for topic in views.clone() {
+            let partitions = topic.partition_data.encode_with(|partition, place| place.write(partition.into()));
+            topics.push(TopicProduceData { partition_data: (&partitions).into(), ..topic.into() });
+        }
+    });
+    // Every second entry is the gateway's own.
+    let mixed = Vec::from_iter((0..topics.len()).map(|at| if at % 2 == 0 { merged[at] } else { topics[at] }));
+
     let partitions = lists(entries, |index| AcknowledgePartition::new(index, &[]));
     let topics = Vec::from_iter(names().zip(&partitions).map(|(name, list)| AcknowledgeTopic::new(id(name), list)));
     let acknowledge = ShareAcknowledgeRequest::new("g", "m", 1, &topics);
+    let body = unchecked_body(&acknowledge, 1);
+    let view = ShareAcknowledgeRequestView::decode(&body, 1).unwrap();
+    let merged_acknowledge = Vec::from_iter(view.topics.iter().map(AcknowledgeTopic::from));
+
     let partitions = lists(entries, |index| FetchPartition::new(index, &[]));
     let topics = array_from_iter(names().zip(&partitions).map(|(name, list)| FetchTopic::new(id(name), list)));
     let fetch = ShareFetchRequest::new("g", "m", 1, &topics);
+    let body = unchecked_body(&fetch, 1);
+    let merged_fetch = array_from_iter(ShareFetchRequestView::decode(&body, 1).unwrap().topics);
 
     let verdicts = [
         is_refused(&produce, 12),
         is_refused(&produce, 13),
         with_generated(entries, || (), |request| is_refused(&request, 12)),
+        is_refused(&ProduceRequest::new(&merged), 12),
+        is_refused(&ProduceRequest::new(&merged_by_iterator), 12),
+        is_refused(&ProduceRequest::new(&merged_and_changed), 12),
+        is_refused(&ProduceRequest::new(&mixed), 8),
         is_refused(&acknowledge, 1),
+        is_refused(&ShareAcknowledgeRequest::new("g", "m", 1, &merged_acknowledge), 1),
         is_refused(&fetch, 1),
+        is_refused(&ShareFetchRequest::new("g", "m", 1, &merged_fetch), 1),
     ];
-    assert_eq!(verdicts, [verdicts[0]; 5], "{entries:?}");
+    assert_eq!(verdicts, [verdicts[0]; 11], "{entries:?}");
     verdicts[0]
 }
 
@@ -109,11 +159,66 @@ fn the_encoder_agrees_with_a_set() {
                 steps /= 5;
             }
             let entries = Vec::from_iter(entries.iter().map(|(name, indexes)| (*name, &indexes[..])));
-            let mut seen = BTreeSet::new();
-            let has_repeat = entries.iter().any(|(name, indexes)| indexes.iter().any(|it| !seen.insert((name, it))));
-            assert_eq!(are_refused(&entries), has_repeat, "{entries:?}");
+            assert_eq!(are_refused(&entries), has_repeat(&entries), "{entries:?}");
         }
     }
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { cases: 40, rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..Default::default() })]
+
+    /// The requests need several passes. Each is tried without a repeat, and then with a copy of one partition in any entry.
+    #[test]
+    fn the_encoder_agrees_with_a_set_on_large_requests(
+        mut lists in vec((0..5_usize, vec(prop_oneof![0..300, any::<i32>()], 0..100)), 1..10),
+        (source, target, place) in any::<(Index, Index, Index)>(),
+    ) {
+        const NAMES: [&str; 5] = ["a", "b", "orders-1", "orders-10", "orders-eu-west-1"];
+        let verdicts = |lists: &[(usize, Vec<i32>)]| {
+            let entries = Vec::from_iter(lists.iter().map(|(topic, indexes)| (NAMES[*topic], &indexes[..])));
+            (are_refused(&entries), has_repeat(&entries))
+        };
+        let mut seen = BTreeSet::new();
+        for (topic, indexes) in &mut lists {
+            indexes.retain(|index| seen.insert((*topic, *index)));
+        }
+        prop_assert_eq!(verdicts(&lists), (false, false));
+
+        prop_assume!(!seen.is_empty());
+        let (_, copy) = *source.get(&Vec::from_iter(seen));
+        let (_, indexes) = target.get_mut(&mut lists);
+        indexes.insert(place.index(indexes.len() + 1), copy);
+        let (is_refused, has_repeat) = verdicts(&lists);
+        prop_assert_eq!(is_refused, has_repeat);
+    }
+}
+
+#[test]
+fn every_partition_is_compared_with_the_next_and_the_last() {
+    let distinct = Vec::from_iter((0..2 * KEYS_PER_PASS + 2).rev().map(partition));
+    for at in 0..distinct.len() {
+        for (len, place) in [(at + 1, "next"), (distinct.len(), "last")] {
+            let partitions = [&distinct[..len], &distinct[at..=at]].concat();
+            assert!(is_refused(&ProduceRequest::new(&[topic("a", Uuid::ZERO, &partitions)]), 12), "{at}, {place}");
+        }
+    }
+}
+
+/// A weak hash would give similar names or IDs keys that are close enough for an index to bridge the gap.
+#[test]
+fn similar_topics_are_not_mistaken_for_each_other() {
+    let partitions = [0, 1, 256, i32::MAX, -1].map(partition);
+    let mut names = Vec::new();
+    for number in 0..100 {
+        names.push(format!("{number}"));
+        names.push(format!("\0{number}"));
+        names.push(format!("{number:08}00000000"));
+        names.push(format!("00000000{:08}", number + 1));
+        names.push(format!("{0:08}{0:08}", number + 1));
+    }
+    let topics = Vec::from_iter(names.iter().map(|name| topic(name, id(name), &partitions)));
+    assert!(!is_refused(&ProduceRequest::new(&topics), 12));
+    assert!(!is_refused(&ProduceRequest::new(&topics), 13));
 }
 
 #[test]
@@ -188,67 +293,91 @@ fn an_unchecked_request_is_otherwise_the_same() {
 }
 
 #[test]
-fn a_proxy_can_forward_a_repeat() {
-    let partitions = [partition(0); 2];
-    let topics = [topic("a", id("a"), &partitions); 2];
-    let mut body = Vec::new();
-    UncheckedPartitions(&ProduceRequest::new(&topics)).append_to(9, &mut body).unwrap();
-    let view = ProduceRequestView::decode(&body, 9).unwrap();
-
-    let stored = Vec::from_iter(view.topic_data.iter().map(TopicProduceData::from));
-    let changed_topics = view.topic_data.encode_with(|_, place| place.write(topics[0]));
-    let changed_partitions = array_from_fn(|topics| {
-        for topic in view.topic_data {
-            let partitions = topic.partition_data.encode_with(|partition, place| place.write(partition.into()));
-            topics.push(TopicProduceData { partition_data: (&partitions).into(), ..topic.into() });
+fn a_proxy_can_forward_any_request() {
+    let repeated = [partition(0); 2];
+    let too_many = Vec::from_iter((0..=LIMIT).rev().map(partition));
+    for partitions in [&repeated[..], &too_many] {
+        let topics = [topic("a", id("a"), partitions); 2];
+        let body = unchecked_body(&ProduceRequest::new(&topics), 9);
+        let view = ProduceRequestView::decode(&body, 9).unwrap();
+        let changed = view.topic_data.encode_with(|_, place| place.write(topics[0]));
+        for topic_data in [view.topic_data.into(), (&changed).into()] {
+            let request = ProduceRequest { topic_data, ..view.into() };
+            let mut forwarded = Vec::new();
+            request.append_to(9, &mut forwarded).unwrap();
+            assert_eq!(forwarded, body);
+            assert!(!is_refused(&request, 3));
         }
-    });
-    for topic_data in [view.topic_data.into(), (&stored).into(), (&changed_topics).into(), (&changed_partitions).into()]
-    {
-        let request = ProduceRequest { topic_data, ..view.into() };
-        let mut forwarded = Vec::new();
-        request.append_to(9, &mut forwarded).unwrap();
-        assert_eq!(forwarded, body);
-        assert!(!is_refused(&request, 3));
     }
-    // The program's own entries are still checked.
-    assert!(is_refused(&ProduceRequest::new(&[stored[0], topics[0]]), 9));
 
     let partitions = [FetchPartition::new(0, &[]); 2];
-    let topics = [FetchTopic::new(id("a"), &partitions)];
-    let mut body = Vec::new();
-    UncheckedPartitions(&ShareFetchRequest::new("g", "m", 1, &topics)).append_to(1, &mut body).unwrap();
+    let body = unchecked_body(&ShareFetchRequest::new("g", "m", 1, &[FetchTopic::new(id("a"), &partitions)]), 1);
     assert!(!is_refused(&ShareFetchRequest::from(ShareFetchRequestView::decode(&body, 1).unwrap()), 2));
+
+    let partitions = [AcknowledgePartition::new(0, &[]); 2];
+    let topics = [AcknowledgeTopic::new(id("a"), &partitions)];
+    let body = unchecked_body(&ShareAcknowledgeRequest::new("g", "m", 1, &topics), 1);
+    assert!(!is_refused(&ShareAcknowledgeRequest::from(ShareAcknowledgeRequestView::decode(&body, 1).unwrap()), 2));
+}
+
+/// Returns the number of passes that the check takes, and its error.
+fn passes_and_error(entries: &[Entry<'_>]) -> (i32, Option<EncodeErrorKind>) {
+    let runs = AtomicI32::new(0);
+    let count_run = || _ = runs.fetch_add(1, Relaxed);
+    let error = with_generated(entries, count_run, |request| request.encoded_len(12).err());
+    // One run counts the topics, and one writes them.
+    (runs.into_inner() - 2, error.map(|error| error.kind))
 }
 
 #[test]
 fn the_check_takes_the_documented_passes() {
-    let extra_passes = |entries: &[Entry<'_>]| {
-        let runs = AtomicI32::new(0);
-        let count_run = || _ = runs.fetch_add(1, Relaxed);
-        with_generated(entries, count_run, |request| request.encoded_len(12).unwrap());
-        runs.into_inner() - 2 // one run counts the topics, and one writes them
-    };
-    let ascending = Vec::from_iter(0..40);
-    let descending = Vec::from_iter((0..40).rev());
-    assert_eq!(extra_passes(&[("a", &ascending)]), 1);
-    assert_eq!(extra_passes(&Vec::from_iter(ascending.chunks(1).map(|indexes| ("a", indexes)))), 1);
-    assert_eq!(extra_passes(&[("c", &ascending), ("a", &ascending), ("b", &ascending)]), 3);
-    assert_eq!(extra_passes(&[("a", &descending)]), 40);
-    let interleaved = Vec::from_iter(["a", "b"].into_iter().cycle().zip(descending.chunks(2)));
-    assert!(extra_passes(&interleaved) <= 40);
-    // Entries without partitions to check, like those of a view, take no passes of their own.
-    assert_eq!(extra_passes(&[("a", &[]), ("b", &[]), ("c", &[0])]), 1);
+    let ascending = Vec::from_iter(0..KEYS_PER_PASS);
+    let descending = Vec::from_iter((0..3 * KEYS_PER_PASS).rev());
+    assert_eq!(passes_and_error(&[("a", &ascending)]), (1, None));
+    assert_eq!(passes_and_error(&[("a", &[]), ("b", &ascending)]), (1, None));
+    assert_eq!(passes_and_error(&[("a", &[0]), ("b", &ascending)]), (2, None));
+    assert_eq!(passes_and_error(&[("c", &ascending), ("a", &ascending), ("b", &ascending)]), (3, None));
+    // The first pass finds that the partitions do not ascend.
+    assert_eq!(passes_and_error(&[("a", &descending)]), (4, None));
+}
+
+#[test]
+fn a_request_beyond_the_limit_is_refused_after_one_pass() {
+    let too_many = Some(EncodeErrorKind::TooManyPartitions);
+    let half = Vec::from_iter(0..LIMIT / 2);
+    let most_passes = (LIMIT + KEYS_PER_PASS - 1) / KEYS_PER_PASS;
+    assert_eq!(passes_and_error(&[("a", &half), ("b", &half)]), (most_passes, None));
+    assert_eq!(passes_and_error(&[("a", &half), ("b", &half), ("c", &[0])]), (1, too_many));
+    // The pass ends at the limit, so only the writer runs the last entry's iterator.
+    let runs = AtomicI32::new(0);
+    let partitions = Vec::from_iter((0..2 * LIMIT).map(partition));
+    let counted = array_from_iter([partition(0)].into_iter().inspect(|_| _ = runs.fetch_add(1, Relaxed)));
+    let last = TopicProduceData { partition_data: (&counted).into(), ..topic("a", id("a"), &[]) };
+    let error = ProduceRequest::new(&[topic("a", id("a"), &partitions), last]).encoded_len(12).unwrap_err();
+    assert_eq!((Some(error.kind), runs.into_inner()), (too_many, 1));
+    assert!(error.to_string().contains("UncheckedPartitions"), "{error}");
+
+    let empty_entries = vec![("a", &[][..]); LIMIT as usize + 1];
+    assert_eq!(passes_and_error(&empty_entries[1..]), (1, None));
+    assert_eq!(passes_and_error(&empty_entries), (0, too_many));
+}
+
+#[test]
+fn one_topic_with_ascending_partitions_has_no_limit() {
+    let mut indexes = Vec::from_iter([i32::MIN].into_iter().chain(-1..2 * LIMIT));
+    assert_eq!(passes_and_error(&[("a", &indexes)]), (1, None));
+    indexes.push(-2);
+    assert_eq!(passes_and_error(&[("a", &indexes)]), (2, Some(EncodeErrorKind::TooManyPartitions)));
 }
 
 #[test]
 fn the_check_ends_even_if_an_array_keeps_growing() {
     let runs = AtomicI32::new(0);
     let topics = array_from_fn(|topics| {
-        let len = runs.fetch_add(1, Relaxed) + 2;
-        assert!(len < 1000, "the check does not end");
+        let len = 1000 * (runs.fetch_add(1, Relaxed) + 1);
+        assert!(len < 2 * LIMIT, "the check does not end");
         let partitions = array_from_iter((0..len).rev().map(partition));
         topics.push(TopicProduceData { partition_data: (&partitions).into(), ..Default::default() });
     });
-    assert!(!is_refused(&ProduceRequest::new(&topics), 9));
+    assert_eq!(ProduceRequest::new(&topics).encoded_len(9).unwrap_err().kind, EncodeErrorKind::TooManyPartitions);
 }

@@ -79,6 +79,7 @@ fn errors_have_texts() {
         E::WrongType,
         E::ElementsChanged,
         E::DuplicatePartition,
+        E::TooManyPartitions,
     ];
     assert_texts(kinds);
     assert_texts(kinds.map(encode_error));

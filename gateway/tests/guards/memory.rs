@@ -8,7 +8,7 @@ use kafka_view::messages::fetch::{FetchRequest, FetchTopic};
 use kafka_view::messages::metadata::MetadataRequest;
 use kafka_view::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use kafka_view::records::{BatchSettings, NewRecord, RecordBatchBuilder};
-use kafka_view::{ApiKey, Encode, Uuid, frame};
+use kafka_view::{ApiKey, Encode, Request, UncheckedPartitions, Uuid, frame};
 use std::io::Write;
 use std::time::Duration;
 
@@ -27,7 +27,7 @@ fn assert_bounded<T>(broker: &Broker, settings: &str, exchange: impl FnOnce(&Gat
 }
 
 /// Sends a Produce request of version 9, and waits for its response. Returns whether a pause may have prevented its compression.
-fn produce(gateway: &Gateway, request: &ProduceRequest<'_>) -> bool {
+fn produce(gateway: &Gateway, request: &impl Request) -> bool {
     let bytes = framed(&content_of(request, 9));
     let mut client = gateway.client();
     let patience = FixedTimer::start(COMPRESSION_PATIENCE);
@@ -53,6 +53,7 @@ fn compressing_many_topics() {
     let mut topics = vec![TopicProduceData::default(); 690_000];
     topics[0].partition_data = (&partitions).into();
     let request = ProduceRequest { acks: 1, topic_data: topics.as_slice().into(), ..Default::default() };
+    let request = UncheckedPartitions(&request);
     poll(PATIENCE, || {
         let broker = Broker::start();
         let may_have_paused = assert_bounded(&broker, "compress = \"lz4\"", |gateway| produce(gateway, &request));
@@ -99,7 +100,7 @@ fn a_refusal_takes_only_its_own_size_from_the_pool() {
         let partitions = vec![PartitionProduceData::default(); count];
         let topics = [TopicProduceData { partition_data: partitions.as_slice().into(), ..Default::default() }];
         let request = ProduceRequest { acks, topic_data: (&topics).into(), ..Default::default() };
-        let request = kafka_view::UncheckedPartitions(&request);
+        let request = UncheckedPartitions(&request);
         assert_eq!(gateway.client().survives(&content_of(&request, 9)), survives, "{count}");
     }
     gateway.wait_for("exceeds the listener's memory: raise limits.memory");

@@ -27,7 +27,7 @@ pub fn check(input: Input<'_>, settings: &Settings) {
     }
 }
 
-/// A decoded request can always be encoded. The same partitions as values cannot if one is repeated.
+/// A decoded request can always be encoded. The same topics in a slice cannot if a partition is repeated.
 fn check_duplicates(view: &ShareFetchRequestView<'_>, version: i16) {
     encode_checked(&ShareFetchRequest::from(*view), version);
 
@@ -36,8 +36,12 @@ fn check_duplicates(view: &ShareFetchRequestView<'_>, version: i16) {
         Vec::from_iter(listed.iter().map(|topic| Vec::from_iter(topic.partitions.iter().map(FetchPartition::from))));
     let topics =
         Vec::from_iter(listed.iter().zip(&partitions).map(|(topic, list)| FetchTopic::new(topic.topic_id, &list[..])));
-    let error = ShareFetchRequest { topics: topics[..].into(), ..(*view).into() }.encoded_len(version).err();
-    assert_eq!(error.map(|error| error.kind), repeats_partition(view).then_some(EncodeErrorKind::DuplicatePartition));
+    let merged = Vec::from_iter(view.topics.iter().map(FetchTopic::from));
+    let expected = repeats_partition(view).then_some(EncodeErrorKind::DuplicatePartition);
+    for topics in [topics, merged] {
+        let error = ShareFetchRequest { topics: topics[..].into(), ..(*view).into() }.encoded_len(version).err();
+        assert_eq!(error.map(|error| error.kind), expected);
+    }
 }
 
 /// Whether the request lists a partition twice.
