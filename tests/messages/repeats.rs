@@ -195,7 +195,8 @@ proptest! {
 
 #[test]
 fn every_partition_is_compared_with_the_next_and_the_last() {
-    let distinct = Vec::from_iter((0..2 * KEYS_PER_PASS + 2).rev().map(partition));
+    // Unlike consecutive indexes, squares collide in the table.
+    let distinct = Vec::from_iter((0..2 * KEYS_PER_PASS + 2).rev().map(|root| partition(root * root)));
     for at in 0..distinct.len() {
         for (len, place) in [(at + 1, "next"), (distinct.len(), "last")] {
             let partitions = [&distinct[..len], &distinct[at..=at]].concat();
