@@ -102,7 +102,9 @@ impl<'s> RepeatSearch<'s> {
     }
 }
 
-/// Runs passes until each key has been compared with all later ones. It is not inlined, so that other requests need no stack for the table.
+/// Runs passes until each key has been compared with all later ones.
+///
+/// It is not inlined, so that other requests need no stack for the table.
 #[inline(never)]
 fn compare_keys(
     version: i16,
@@ -132,6 +134,7 @@ fn compare_keys(
 
 /// Returns whether the table contains the key. Otherwise, it inserts the key if `keeps` is true.
 #[inline]
+#[expect(clippy::cast_possible_truncation, reason = "the shift leaves the number of a slot")]
 fn look_up(table: &KeyTable, key: u64, keeps: bool) -> bool {
     let mut at = (key.wrapping_mul(MULTIPLIER) >> const { u64::BITS - SLOTS.ilog2() }) as usize;
     while let Some(slot) = table.get(at % SLOTS) {
