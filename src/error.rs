@@ -277,8 +277,8 @@ pub enum EncodeErrorKind {
     /// view's array, even if [`encode_with`](crate::Array::encode_with) changes it. To skip the check, use
     /// [`UncheckedPartitions`](crate::UncheckedPartitions).
     DuplicatePartition,
-    /// A request has more than 10,000 partitions or entries of topics, which are too many to check for a
-    /// [`DuplicatePartition`](Self::DuplicatePartition). A request with a single entry has no limit if its partitions ascend.
+    /// A request has more than 10,000 partitions or topic entries, which is too many to check for a
+    /// [`DuplicatePartition`](Self::DuplicatePartition). The limit does not apply to a single topic entry whose partitions ascend.
     ///
     /// Split the request, or rule out repeats yourself and encode it as [`UncheckedPartitions`](crate::UncheckedPartitions).
     TooManyPartitions,

@@ -290,7 +290,7 @@ impl<'a, const N: usize> From<&'a Acknowledgements<N>>
     }
 }
 
-/// Whether `search` finds the type of any entry.
+/// Answers a search as `AcknowledgementBatch::matches` does, but links no reader of batches.
 fn contains_type(entries: &Array<'_, ()>, search: Search<'_>) -> bool {
     let (entries, _) = entries.as_bytes().as_chunks::<{ size_of::<Entry>() }>();
     entries.iter().any(|entry| entry[mem::offset_of!(Entry, acknowledge_type)].cast_signed().is_found_by(search))

@@ -35,8 +35,9 @@ use core::{fmt, marker::PhantomData};
 /// - **The iterator or closure must only read.** It may run several times, or not at all, so one that stores a batch can store it
 ///   twice or lose it. Act first, and then encode the results.
 /// - In a Produce, ShareFetch or ShareAcknowledge request, it also runs for the check for
-///   [repeated partitions](crate::EncodeErrorKind::DuplicatePartition). One topic with ascending partitions adds one run to each
-///   pass of the encoder. Other requests add one run for every 128 partitions, or for every 16 on a microcontroller.
+///   [repeated partitions](crate::EncodeErrorKind::DuplicatePartition). A single topic entry with ascending partitions adds one run to
+///   each pass of the encoder. Other requests add one run for every 128 partitions, or for every 16 on a microcontroller, and at most
+///   one more.
 /// - It should yield the same elements each time. If it does not, you get either a well-formed message or
 ///   [`ElementsChanged`](crate::EncodeErrorKind::ElementsChanged).
 /// - It must be [`Sync`], so that an asynchronous task can hold the message while it waits.

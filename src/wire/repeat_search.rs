@@ -1,7 +1,7 @@
 //! Searches a request for a partition that it lists twice.
 //!
-//! A generated topic exists only while its closure pushes it, so the search keeps a *key* for each partition: a hash of its topic
-//! plus its index. A repeat always has the same key, and two partitions of one topic never do. For partitions of different topics,
+//! A generated topic exists only while its closure pushes it, so the search keeps a *key* for each partition: the sum of its
+//! topic's hash and its index. A repeat always has the same key, and two partitions of one topic never do. For partitions of different topics,
 //! the chance is about 1 in 2^62.
 //!
 //! There is no heap for all keys. Each pass over the request keeps the next few in a table, and looks up all later ones.
@@ -10,7 +10,7 @@ use super::SMALL;
 use crate::EncodeErrorKind;
 use core::cell::Cell;
 
-/// The most partitions, and the most entries of topics, that the search compares. It bounds the work, even if a peer chose them.
+/// The most partitions, and the most topic entries, that the search compares. It bounds the work, even if a peer chose them.
 const MAX_PARTITIONS: usize = 10_000;
 
 /// The number of keys that one pass keeps.
@@ -44,17 +44,17 @@ pub struct RepeatSearch<'s> {
 }
 
 impl<'s> RepeatSearch<'s> {
-    /// Checks a request with `entries` elements in its array of topics. `stops` runs a pass, and returns whether it stopped early.
+    /// Checks a request with `entries` elements in its array of topics. `run_pass` searches the request once, and returns whether it stopped early.
     #[inline]
     pub(crate) fn check(
         version: i16,
         entries: usize,
-        stops: &dyn Fn(&RepeatSearch<'_>) -> bool,
+        run_pass: &dyn Fn(&RepeatSearch<'_>) -> bool,
     ) -> Result<(), EncodeErrorKind> {
-        if entries <= 1 && !stops(&RepeatSearch::new(version, None, 0)) {
+        if entries <= 1 && !run_pass(&RepeatSearch::new(version, None, 0)) {
             return Ok(());
         }
-        compare_keys(version, entries, stops)
+        compare_keys(version, entries, run_pass)
     }
 
     #[inline]
@@ -81,7 +81,7 @@ impl<'s> RepeatSearch<'s> {
                 self.seen.set(end);
                 return is_beyond_limit;
             }
-            // The two highest bits keep every key from being `EMPTY`, whatever index is added.
+            // Bit 62 is set and bit 63 is clear, so adding an index never gives `EMPTY`.
             self.topic_key.set(hash(identity) >> 2 | 1 << 62);
         }
         search_partitions()
@@ -95,9 +95,9 @@ impl<'s> RepeatSearch<'s> {
             };
             let position = self.seen.get();
             self.seen.set(position.wrapping_add(1));
-            let Some(unchecked_before) = position.checked_sub(self.checked) else { return false };
+            let Some(position_in_pass) = position.checked_sub(self.checked) else { return false };
             let key = self.topic_key.get().wrapping_add(index.cast_unsigned().into());
-            look_up(table, key, unchecked_before < KEYS_PER_PASS)
+            look_up(table, key, position_in_pass < KEYS_PER_PASS)
         }
     }
 }
@@ -109,7 +109,7 @@ impl<'s> RepeatSearch<'s> {
 fn compare_keys(
     version: i16,
     entries: usize,
-    stops: &dyn Fn(&RepeatSearch<'_>) -> bool,
+    run_pass: &dyn Fn(&RepeatSearch<'_>) -> bool,
 ) -> Result<(), EncodeErrorKind> {
     if entries > MAX_PARTITIONS {
         return Err(EncodeErrorKind::TooManyPartitions);
@@ -118,7 +118,7 @@ fn compare_keys(
     loop {
         let table = [const { Cell::new(EMPTY) }; SLOTS];
         let search = RepeatSearch::new(version, Some(&table), checked);
-        let has_stopped = stops(&search);
+        let has_stopped = run_pass(&search);
         if search.seen.get() > MAX_PARTITIONS {
             return Err(EncodeErrorKind::TooManyPartitions);
         }
@@ -132,14 +132,14 @@ fn compare_keys(
     }
 }
 
-/// Returns whether the table contains the key. Otherwise, it inserts the key if `keeps` is true.
+/// Returns whether the table contains the key. Otherwise, it inserts the key if `should_insert` is true.
 #[inline]
 #[expect(clippy::cast_possible_truncation, reason = "the shift leaves the number of a slot")]
-fn look_up(table: &KeyTable, key: u64, keeps: bool) -> bool {
+fn look_up(table: &KeyTable, key: u64, should_insert: bool) -> bool {
     let mut at = (key.wrapping_mul(MULTIPLIER) >> const { u64::BITS - SLOTS.ilog2() }) as usize;
     while let Some(slot) = table.get(at % SLOTS) {
         if slot.get() == EMPTY {
-            if keeps {
+            if should_insert {
                 slot.set(key);
             }
             break;
@@ -152,7 +152,7 @@ fn look_up(table: &KeyTable, key: u64, keeps: bool) -> bool {
     false
 }
 
-/// Hashes a name or an ID. It has no secret, so it protects against chance only.
+/// Hashes a name or an ID. It is not keyed, so it does not resist deliberate collisions.
 #[inline]
 fn hash(bytes: &[u8]) -> u64 {
     let (words, rest) = bytes.as_chunks();

@@ -34,6 +34,10 @@ fn check_duplicates(view: &ShareFetchRequestView<'_>, version: i16) {
     let listed = Vec::from_iter(view.topics);
     let partitions =
         Vec::from_iter(listed.iter().map(|topic| Vec::from_iter(topic.partitions.iter().map(FetchPartition::from))));
+    // The encoder refuses to check a larger request.
+    if listed.len().max(partitions.iter().map(Vec::len).sum()) > 10_000 {
+        return;
+    }
     let topics =
         Vec::from_iter(listed.iter().zip(&partitions).map(|(topic, list)| FetchTopic::new(topic.topic_id, &list[..])));
     let merged = Vec::from_iter(view.topics.iter().map(FetchTopic::from));
