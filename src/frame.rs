@@ -263,15 +263,15 @@ pub fn append_request<R: Request>(
 /// version of the request is the one in the header. A proxy uses it to forward a request that it has decoded and changed.
 ///
 /// ```
-/// use kafka_view::messages::{header::RequestHeaderView, heartbeat::*};
+/// use kafka_view::messages::{find_coordinator::*, header::RequestHeaderView};
 /// use kafka_view::{Decode, frame};
 ///
-/// let (header, body) = RequestHeaderView::split(b"\0\x0c\0\0\0\0\0\x07\0\x02me\0\x01g\0\0\0\x01\0\0")?;
-/// let (request, _) = HeartbeatRequestView::decode_prefix(body, header.request_api_version)?;
-/// let changed = HeartbeatRequest { group_id: "new".into(), ..request.into() };
+/// let (header, body) = RequestHeaderView::split(b"\0\x0a\0\0\0\0\0\x07\0\x02me\0\x01g")?;
+/// let (request, _) = FindCoordinatorRequestView::decode_prefix(body, header.request_api_version)?;
+/// let changed = FindCoordinatorRequest { key: "new".into(), ..request.into() };
 /// let mut buf = [0; 64];
 /// let n = frame::encode_request_with_header(&changed, &header.into(), &mut buf)?;
-/// assert_eq!(buf[..n], *b"\0\0\0\x17\0\x0c\0\0\0\0\0\x07\0\x02me\0\x03new\0\0\0\x01\0\0");
+/// assert_eq!(buf[..n], *b"\0\0\0\x11\0\x0a\0\0\0\0\0\x07\0\x02me\0\x03new");
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
 ///
@@ -359,10 +359,10 @@ pub fn request_pieces<'p, R: Request>(
 /// does not support the version of an ApiVersions request answers in version 0, which is read as well.
 ///
 /// ```
-/// use kafka_view::{ErrorCode, frame::decode_response, messages::heartbeat::HeartbeatRequest};
+/// use kafka_view::{ErrorCode, frame::decode_response, messages::sasl_handshake::SaslHandshakeRequest};
 ///
-/// let (correlation_id, response) = decode_response::<HeartbeatRequest>(b"\0\0\0\x07\0\0\0\0\0\x1b", 1)?;
-/// assert_eq!((correlation_id, response.error_code), (7, ErrorCode::REBALANCE_IN_PROGRESS));
+/// let (correlation_id, response) = decode_response::<SaslHandshakeRequest>(b"\0\0\0\x07\0\x21\0\0\0\0", 1)?;
+/// assert_eq!((correlation_id, response.error_code), (7, ErrorCode::UNSUPPORTED_SASL_MECHANISM));
 /// # Ok::<(), kafka_view::DecodeError>(())
 /// ```
 ///

@@ -69,7 +69,8 @@ impl LeftOut {
             item.trim_start_matches("pub ").strip_prefix("mod ")?.strip_suffix(';')
         });
         let messages = read("src/messages.rs");
-        let (_, rest) = messages.split_once("#[cfg(test)]\nmessages! {").unwrap();
+        let (_, rest) = messages.split_once("#[cfg(test)]\nmacro_rules! for_each_built_message").unwrap();
+        let (_, rest) = rest.split_once("$callback! {").unwrap();
         let (list, _) = rest.split_once('}').unwrap();
         let kept = list.lines().filter_map(|line| Some(line.split_once(':')?.0.trim()));
         LeftOut { top_level: declarations.map(String::from).collect(), kept_messages: kept.map(String::from).collect() }
