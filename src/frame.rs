@@ -55,12 +55,13 @@ pub const PREFIX: usize = 4;
 /// receive into a fixed buffer, pass its size less [`PREFIX`]. With a higher limit, a frame that cannot fit stays `Incomplete`.
 ///
 /// ```
-/// use kafka_view::frame::{FrameKind, split};
+/// use kafka_view::frame::{FrameKind, PREFIX, split};
 ///
 /// let stream = [0, 0, 0, 4, 0, 0, 0, 7, 0, 0];
-/// let (response, rest) = split(&stream, FrameKind::Response, 1 << 20)?;
+/// let limit = stream.len() - PREFIX;
+/// let (response, rest) = split(&stream, FrameKind::Response, limit)?;
 /// assert_eq!((response, rest), (&[0, 0, 0, 7][..], &[0, 0][..]));
-/// assert_eq!(split(rest, FrameKind::Response, 1 << 20).unwrap_err().missing, 2);
+/// assert_eq!(split(rest, FrameKind::Response, limit).unwrap_err().missing, 2);
 /// # Ok::<(), kafka_view::DecodeError>(())
 /// ```
 ///

@@ -17,7 +17,7 @@ mod messages;
 #[path = "../examples/offset_server.rs"]
 #[allow(dead_code, reason = "the tests do not call its `main`")]
 mod offset_server;
-#[path = "../examples/share_fetch/work.rs"]
+#[path = "../examples/share_fetch/src/work.rs"]
 mod readme;
 mod records;
 mod repo;

@@ -6,7 +6,7 @@ mod beside_libzstd;
 mod guard;
 mod memory;
 mod readers;
-#[path = "../../examples/share_fetch/work.rs"]
+#[path = "../../examples/share_fetch/src/work.rs"]
 mod readme;
 #[path = "../records/zstd_blocks.rs"]
 mod zstd_blocks;

@@ -16,15 +16,15 @@ macro_rules! eprintln {
     ($($argument:tt)*) => { println!("error: {}", format_args!($($argument)*)) };
 }
 
-/// Includes a program, and tests that the page shows the same code.
+/// Includes a program, and tests that the pages show the same code. `as` gives the tag of a block that is no doctest.
 macro_rules! program {
-    ($file:literal in $page:literal) => {
+    ($file:literal in $($page:literal),+ $(as $tag:literal)?) => {
         include!(concat!("programs/", $file));
 
         #[test]
         fn is_in_the_manual() {
-            let block = concat!("```rust\n", include_str!(concat!("programs/", $file)), "```");
-            assert!($crate::manual::shown($page).contains(block), "copy the code from {} to {}", $page, $file);
+            let block = concat!("```rust", $(",", $tag,)? "\n", include_str!(concat!("programs/", $file)), "```");
+            $( assert!($crate::manual::shown($page).contains(block), "copy the code from {} to {}", $page, $file); )+
         }
     };
 }

@@ -27,6 +27,33 @@ fn the_member_id_is_a_uuid() {
     member_id.parse::<Uuid>().unwrap();
 }
 
+mod print_ranges {
+    use crate::manual::{printed, read};
+
+    /// A reader copies the recording into the program's folder, which a doctest cannot do.
+    macro_rules! include_bytes {
+        ($name:literal) => {
+            core::include_bytes!(concat!(env!("CARGO_MANIFEST_DIR"), "/examples/share_fetch/src/", $name))
+        };
+    }
+
+    program!("print_ranges.rs" in "README.md" as "ignore");
+
+    #[test]
+    fn prints_what_the_readme_says() {
+        main().unwrap();
+        assert_eq!(printed(), ["partition 0: offsets 0 to 7"]);
+        assert!(read("README.md").contains("It prints `partition 0: offsets 0 to 7`."));
+    }
+
+    /// The example is a package of its own, so the library's package needs another copy for its doctests.
+    #[test]
+    fn the_example_has_the_recording_of_the_manual() {
+        let recording = std::fs::read(test_support::project("examples/data/share-fetch-response.bin")).unwrap();
+        assert_eq!(recording, include_bytes!("share-fetch-response.bin"));
+    }
+}
+
 mod read {
     use crate::manual::printed;
     use crate::records::share::{batch, encode, response};
@@ -35,10 +62,13 @@ mod read {
     use kafka_view::messages::share_fetch::ShareFetchResponse;
     use kafka_view::records::{BatchSettings, NewRecord, RecordBatchBuilder};
 
-    program!("read.rs" in "README.md");
+    program!("read.rs" in "README.md", "src/lib.rs");
 
-    /// The default of the broker's `message.max.bytes`.
-    const LARGEST_BATCH: usize = 1_048_588;
+    /// Runs the program on these responses, each of which is cut at the end of the program's buffer.
+    fn run(frames: impl IntoIterator<Item = Vec<u8>>) -> Result<(), ShareError> {
+        let mut frames = frames.into_iter();
+        consume(|buffer| Some(std::io::Read::read(&mut &frames.next()?[..], buffer).unwrap()), 1)
+    }
 
     fn framed(body: &[u8]) -> Vec<u8> {
         [&u32::try_from(body.len() + 5).unwrap().to_be_bytes()[..], &[0, 0, 0, 7, 0], body].concat()
@@ -64,22 +94,29 @@ mod read {
         printed().iter().filter(|line| line.starts_with("offset ")).count()
     }
 
-    #[test]
-    fn takes_the_largest_response_to_a_default_request() {
-        let max_bytes = usize::try_from(ShareFetchRequest::new("group", "member", 0, &[]).max_bytes).unwrap();
-        // The rest of the records field is a truncated batch, which costs no time to read.
-        let mut log = batch(&[0], Codec::None);
-        log.extend(1_i64.to_be_bytes());
-        log.extend(i32::MAX.to_be_bytes());
-        log.extend(vec![0; max_bytes + 2 * LARGEST_BATCH]);
-        consume([framed(&response(&log, &[(0, 0)]))].into_iter(), 1).unwrap();
-        assert_eq!(printed_jobs(), 1);
+    /// A response of `size` bytes with one job. The rest of its records field is a truncated batch.
+    fn padded(size: usize) -> Vec<u8> {
+        let with_padding = |len| {
+            let log = [&batch(&[0], Codec::None)[..], &1_i64.to_be_bytes(), &i32::MAX.to_be_bytes(), &vec![0; len]];
+            framed(&response(&log.concat(), &[(0, 0)]))
+        };
+        let overhead = with_padding(size).len() - size;
+        let frame = with_padding(size - overhead);
+        assert_eq!(frame.len(), size);
+        frame
     }
 
+    /// docs/embedded.md estimates 58 KB for several partitions with Java's default batches.
     #[test]
-    fn decompresses_the_largest_record_of_a_default_producer() {
-        let frames = [Codec::Gzip, Codec::Snappy, Codec::Lz4, Codec::Zstd].map(|codec| compressed(codec, 1 << 20));
-        consume(frames.into_iter(), 1).unwrap();
+    fn takes_every_response_that_fits_into_its_buffer() {
+        run([padded(58_000), padded(BUFFER_SIZE)]).unwrap();
+        assert_eq!(printed_jobs(), 2);
+    }
+
+    /// docs/embedded.md estimates that such a batch decompresses to at most 275 KB.
+    #[test]
+    fn decompresses_a_default_batch_of_java() {
+        run([Codec::Gzip, Codec::Snappy, Codec::Lz4, Codec::Zstd].map(|codec| compressed(codec, 275_000))).unwrap();
         assert_eq!(printed_jobs(), 4);
     }
 
@@ -87,16 +124,16 @@ mod read {
     fn fetches_nothing_after_a_configuration_error() {
         let too_long = i32::MAX.to_be_bytes().to_vec();
         let throttled = framed(&encode(&ShareFetchResponse { throttle_time_ms: 900, ..Default::default() }, 1));
-        for failing in [too_long, throttled, compressed(Codec::Lz4, 5 << 20)] {
+        for failing in [padded(BUFFER_SIZE + 1), too_long, throttled, compressed(Codec::Lz4, 1 << 20)] {
             let mut frames = [job(), failing, job()].into_iter();
-            assert!(consume(&mut frames, 1).unwrap_err().is_configuration());
+            assert!(run(&mut frames).unwrap_err().is_configuration());
             assert_eq!((printed_jobs(), frames.len()), (1, 1));
         }
     }
 
     #[test]
     fn accepts_the_job_that_it_prints() {
-        consume([job()].into_iter(), 1).unwrap();
+        run([job()]).unwrap();
         let lines = printed();
         let acks = lines.iter().find(|line| line.starts_with("put ")).unwrap();
         let accepted =
@@ -107,16 +144,15 @@ mod read {
     #[test]
     fn continues_after_a_failed_request() {
         let failed = ShareFetchResponse { error_code: ErrorCode::SHARE_SESSION_NOT_FOUND, ..Default::default() };
-        consume([framed(&encode(&failed, 1)), job()].into_iter(), 1).unwrap();
+        run([framed(&encode(&failed, 1)), job()]).unwrap();
         assert_eq!(printed_jobs(), 1);
     }
 
     #[test]
     fn continues_after_a_failed_partition_and_a_corrupt_batch() {
-        consume([framed(&super::body())].into_iter(), 1).unwrap();
+        run([framed(&super::body())]).unwrap();
         let lines = printed();
         let with_prefix = |prefix| Vec::from_iter(lines.iter().filter_map(|line| line.strip_prefix(prefix)));
-        assert_eq!(with_prefix("partition ").len(), 2);
         assert!(with_prefix("offset ").iter().map(|line| &line[..2]).eq(["0:", "1:", "2:", "6:", "7:", "8:"]));
         let errors = with_prefix("error: ");
         assert_eq!(errors.len(), 3, "{errors:?}");

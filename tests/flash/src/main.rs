@@ -134,7 +134,7 @@ mod views {
 }
 
 #[cfg(feature = "readme")]
-#[path = "../../../examples/share_fetch/work.rs"]
+#[path = "../../../examples/share_fetch/src/work.rs"]
 mod example;
 
 /// The example's `work`.

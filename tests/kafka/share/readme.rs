@@ -102,19 +102,18 @@ mod program {
 
     include!("../../manual/programs/read.rs");
 
-    pub fn run(frames: impl Iterator<Item = Vec<u8>>) -> Result<(), ShareError> {
-        consume(frames, 1)
+    pub fn run(fetch: impl FnMut(&mut [u8]) -> Option<usize>) -> Result<(), ShareError> {
+        consume(fetch, 1)
     }
 }
 
-/// The responses exceed 1 MiB. The last job is close to the largest that librdkafka sends by default.
+/// The program's arrays are sized for Java's default `batch.size`.
 #[test]
 #[ignore = "needs a broker and kcat: tests/kafka/run readme"]
-fn the_readmes_program_gets_every_job_of_a_default_producer() {
-    let mut lines = format!("key:{}\n", "x".repeat(10_000)).repeat(2999);
-    lines += &format!("key:{}\n", "x".repeat(990_000));
+fn the_readmes_program_gets_every_job_in_batches_of_16_kib() {
+    let lines = format!("key:{}\n", "x".repeat(100)).repeat(3000);
     for codec in ["none", "gzip", "snappy", "lz4", "zstd"] {
-        produce_lines(codec, &lines, &["-z", codec]);
+        produce_lines(codec, &lines, &["-z", codec, "-X", "batch.size=16384"]);
         Member::join(codec, &[codec]).run_the_readmes_program(3000).unwrap();
         assert!(program::OFFSETS.take().into_iter().eq(0..3000), "{codec}");
         assert_eq!(program::ERRORS.take(), [""; 0], "{codec}");
@@ -133,6 +132,22 @@ fn the_readmes_program_stops_at_a_job_that_exceeds_its_memory() {
     member.memory = 8 << 20;
     member.consume(1).unwrap();
     assert_eq!(member.delivery_counts, [2]);
+}
+
+#[test]
+#[ignore = "needs a broker and kcat: tests/kafka/run readme"]
+fn the_readmes_program_stops_at_the_first_response_that_exceeds_its_buffer() {
+    produce_lines("wide", &format!("key:{}\n", "x".repeat(100_000)), &[]);
+    let mut member = Member::join("overflowing", &["wide"]);
+    let error = member.run_the_readmes_program(1).unwrap_err();
+    assert!(matches!(error, ShareError::Decode(error) if error.frame_len() > Some(100_000)), "{error}");
+    assert_eq!((member.cut_responses, program::ERRORS.take().len()), (1, 0));
+
+    // The broker releases the job when the connection closes. Kafka 4.1 does not count that delivery.
+    drop(member);
+    let mut member = Member::join("overflowing", &["wide"]);
+    member.consume(1).unwrap();
+    assert!(matches!(member.delivery_counts[..], [1 | 2]), "{:?}", member.delivery_counts);
 }
 
 /// Creates a topic in which every fourth record is a tombstone.
@@ -180,6 +195,7 @@ struct Member {
     topic_ids: Vec<Uuid>,
     session_epoch: i32,
     batch_size: i32,
+    max_bytes: i32,
     /// The size of the buffer for ShareFetch responses.
     buffer_size: usize,
     /// The size of the decompressor's memory.
@@ -187,6 +203,8 @@ struct Member {
     /// The delivery count of each processed record.
     delivery_counts: Vec<i16>,
     rejected: usize,
+    /// How many responses did not fit into the buffer of the README's program.
+    cut_responses: usize,
     reported: Vec<(Uuid, ShareError)>,
 }
 
@@ -199,10 +217,12 @@ impl Member {
             group,
             session_epoch: INITIAL_EPOCH,
             batch_size: 500,
+            max_bytes: 50 << 20,
             buffer_size: 1 << 20,
             memory: 256 << 10,
             delivery_counts: Vec::new(),
             rejected: 0,
+            cut_responses: 0,
             reported: Vec::new(),
         }
     }
@@ -219,16 +239,20 @@ impl Member {
     ///
     /// The program only prints its acknowledgements. So `work` sends them, with the same memory for its decompressor.
     fn run_the_readmes_program(&mut self, count: usize) -> Result<(), ShareError> {
-        self.buffer_size = 64 << 20;
-        self.memory = 4 << 20;
-        let next_frame = |_| {
+        self.max_bytes = 16 << 10;
+        self.memory = 320 << 10;
+        let mut fetches = 0..200;
+        program::run(|buffer| {
+            fetches.next().filter(|_| program::OFFSETS.with_borrow(|offsets| offsets.len() < count))?;
             let response = self.receive().unwrap();
-            let _ = self.process(&response); // the program has to find any error itself
-            [&u32::try_from(response.len()).unwrap().to_be_bytes()[..], &response].concat()
-        };
-        let is_done = || program::OFFSETS.with_borrow(|offsets| offsets.len() >= count);
-        let fetches = (0..200).take_while(|_| !is_done());
-        program::run(fetches.map(next_frame))
+            let frame = [&u32::try_from(response.len()).unwrap().to_be_bytes()[..], &response].concat();
+            if frame.len() <= buffer.len() {
+                let _ = self.process(&response); // the program has to find any error itself
+            } else {
+                self.cut_responses += 1;
+            }
+            Some(std::io::Read::read(&mut &frame[..], buffer).unwrap())
+        })
     }
 
     fn fetch(&mut self) -> Result<(), ShareError> {
@@ -241,7 +265,8 @@ impl Member {
         let partitions = [FetchPartition::new(0, &[])];
         let topics: Vec<_> = self.topic_ids.iter().map(|id| FetchTopic::new(*id, &partitions)).collect();
         let request = ShareFetchRequest::new(self.group, MEMBER, self.session_epoch, &topics);
-        let socket = self.broker.send(1, &ShareFetchRequest { batch_size: self.batch_size, ..request });
+        let request = ShareFetchRequest { batch_size: self.batch_size, max_bytes: self.max_bytes, ..request };
+        let socket = self.broker.send(1, &request);
         self.session_epoch += 1;
 
         let mut buffer = vec![0; self.buffer_size];

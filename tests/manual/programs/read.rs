@@ -1,12 +1,16 @@
-use kafka_view::messages::share_fetch::{ShareFetchRequest, ShareFetchResponseView};
+use kafka_view::frame::{self, FrameKind};
 use kafka_view::share::{AcknowledgeType, ShareDelivery, ShareError, Step};
-use kafka_view::{compression::Decompressor, frame};
+use kafka_view::{compression::Decompressor, messages::share_fetch::ShareFetchRequest};
 
-fn consume(frames: impl Iterator<Item = Vec<u8>>, version: i16) -> Result<(), ShareError> {
-    let mut memory = vec![0; 4 << 20];
-    let mut decompressor = Decompressor::new(&mut memory, 64 << 20); // limits a decompressed batch
-    for received in frames {
-        match read(&received, version, &mut decompressor) {
+const BUFFER_SIZE: usize = 64 << 10;
+
+/// `fetch` sends a request, and receives as much of the response as fits. It returns that length, or `None` to finish.
+fn consume(mut fetch: impl FnMut(&mut [u8]) -> Option<usize>, version: i16) -> Result<(), ShareError> {
+    let mut buffer = [0; BUFFER_SIZE];
+    let mut memory = [0; 320 << 10];
+    let mut decompressor = Decompressor::new(&mut memory, 64 << 20); // limits a decompressed batch, and costs no memory
+    while let Some(len) = fetch(&mut buffer) {
+        match read(&buffer[..len], version, &mut decompressor) {
             Err(error) if error.is_configuration() => return Err(error), // fetching again would lose jobs
             Err(error) => eprintln!("{error}"),
             Ok(()) => {}
@@ -16,17 +20,8 @@ fn consume(frames: impl Iterator<Item = Vec<u8>>, version: i16) -> Result<(), Sh
 }
 
 fn read(received: &[u8], version: i16, decompressor: &mut Decompressor<'_>) -> Result<(), ShareError> {
-    let (content, _rest) = frame::split(received, frame::FrameKind::Response, 64 << 20)?; // requests default to 50 MiB
-    let response: ShareFetchResponseView<'_> = frame::decode_response::<ShareFetchRequest>(content, version)?.1;
-    for topic in response.responses {
-        for partition in topic.partitions {
-            println!("partition {}: {:?}", partition.partition_index, partition.acquired_records);
-        }
-    }
-    for field in response.unknown_tagged_fields() {
-        println!("tag {}: {:?}", field.tag, field.bytes);
-    }
-
+    let (content, _rest) = frame::split(received, FrameKind::Response, BUFFER_SIZE - frame::PREFIX)?;
+    let (_correlation_id, response) = frame::decode_response::<ShareFetchRequest>(content, version)?;
     let mut delivery = ShareDelivery::<32>::new(&response, decompressor); // holds 32 acknowledgement ranges
     while let Some((topic_id, partition, step)) = delivery.next_step()? {
         match step {

@@ -1,6 +1,6 @@
 //! Runs the example's `work` from its source.
 
-#[path = "../../../../../examples/share_fetch/work.rs"]
+#[path = "../../../../../examples/share_fetch/src/work.rs"]
 mod example;
 
 use core::hint::black_box;
