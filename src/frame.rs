@@ -58,7 +58,7 @@ pub const PREFIX: usize = 4;
 /// use kafka_view::frame::{FrameKind, PREFIX, split};
 ///
 /// let stream = [0, 0, 0, 4, 0, 0, 0, 7, 0, 0];
-/// let limit = stream.len() - PREFIX;
+/// let limit = 1024 - PREFIX; // for a buffer of 1,024 bytes
 /// let (response, rest) = split(&stream, FrameKind::Response, limit)?;
 /// assert_eq!((response, rest), (&[0, 0, 0, 7][..], &[0, 0][..]));
 /// assert_eq!(split(rest, FrameKind::Response, limit).unwrap_err().missing, 2);

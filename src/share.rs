@@ -151,14 +151,15 @@
 //!
 //! ## Receiving
 //!
-//! Stop if a response does not fit, because reconnecting would use up its records' deliveries. With the feature `embedded-io`, pass a
-//! generous limit to `io::read_frame`, so that the error states the response's size:
+//! Stop if a response does not fit, because reconnecting would use up its records' deliveries. **So limit a frame to the size of
+//! your buffer, less the four bytes of its length.** A larger response then fails with `FrameTooLarge`, which is a configuration error, and
+//! states the response's length. With the feature `embedded-io`:
 //!
 //! ```rust
 //! # #[cfg(feature = "embedded-io")]
 //! # mod example {
 //! use embedded_io::{Error, ErrorKind};
-//! use kafka_view::frame::FrameKind;
+//! use kafka_view::frame::{self, FrameKind};
 //! use kafka_view::io::{self, IoError};
 //! use kafka_view::{ReadError, Window, share::ShareError};
 //!
@@ -173,7 +174,8 @@
 //!
 //! /// Returns the next response, without its four-byte length.
 //! fn receive<'w, S: embedded_io::Read>(socket: &mut S, window: &'w mut Window<'_>) -> Result<&'w [u8], Failure<S::Error>> {
-//!     match io::read_frame(socket, window, FrameKind::Response, 100 << 20) {
+//!     let limit = window.capacity() - frame::PREFIX;
+//!     match io::read_frame(socket, window, FrameKind::Response, limit) {
 //!         Ok(response) => Ok(response),
 //!         Err(IoError::Io(error)) if error.kind() == ErrorKind::Interrupted => Err(Failure::Interrupted),
 //!         Err(IoError::Read(error)) if ShareError::from(error).is_configuration() => Err(Failure::Stop(error)),
@@ -183,25 +185,19 @@
 //! # }
 //! ```
 //!
-//! If you read the socket yourself, compare the frame's length with your buffer:
+//! If you read the socket yourself, check the frame's length first:
 //!
 //! ```rust
 //! use kafka_view::frame::{self, FrameKind};
-//! use kafka_view::{ReadError, share::ShareError};
+//! use kafka_view::share::ShareError;
 //!
 //! /// Returns the size of the frame that starts with `prefix`, including those four bytes.
 //! fn frame_size(prefix: [u8; 4], buffer_size: usize) -> Result<usize, ShareError> {
-//!     let needed = frame::PREFIX + frame::length(&prefix, FrameKind::Response, 100 << 20)?;
-//!     if needed > buffer_size {
-//!         return Err(ReadError::WindowTooSmall { needed }.into());
-//!     }
-//!     Ok(needed)
+//!     Ok(frame::PREFIX + frame::length(&prefix, FrameKind::Response, buffer_size - frame::PREFIX)?)
 //! }
 //! ```
 //!
-//! **Do not pass such a generous limit to [`frame::split`](crate::frame::split) while you receive.** It would return `Incomplete` for a
-//! response that can never fit. Pass the buffer's size, less the four bytes of the length. A larger response then fails with
-//! `FrameTooLarge`, which is a configuration error too, and states the response's length.
+//! With a higher limit, [`frame::split`](crate::frame::split) would return `Incomplete` for a response that can never fit.
 //!
 //! A [`ShareDelivery`] still borrows the ShareFetch response when you send acknowledgements, so receive the ShareAcknowledge responses in
 //! a second [`Window`](crate::Window). That is safe while the connection has only one request in flight. For such a request and its

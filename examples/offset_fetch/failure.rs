@@ -2,9 +2,12 @@
 
 use crate::connection::ExchangeError;
 use kafka_view::io::IoError;
-use kafka_view::{ApiKey, ErrorCode, ReadError};
+use kafka_view::{ApiKey, ErrorCode, ReadError, frame};
 use std::io::ErrorKind::{InvalidInput, TimedOut, WouldBlock};
 use std::{fmt, io};
+
+/// A larger length is the start of another protocol's message, such as a TLS alert.
+const MAX_PLAUSIBLE_LEN: usize = 100 << 20;
 
 pub enum Failure {
     Connect(io::Error),
@@ -41,7 +44,10 @@ impl fmt::Display for Failure {
                 IoError::Io(error) if matches!(error.kind(), TimedOut | WouldBlock) => {
                     write!(f, "timed out waiting for a response")
                 }
-                IoError::Read(ReadError::WindowTooSmall { needed }) => {
+                IoError::Read(ReadError::Decode(error))
+                    if error.frame_len().is_some_and(|len| len <= MAX_PLAUSIBLE_LEN) =>
+                {
+                    let needed = frame::PREFIX + error.frame_len().unwrap_or_default();
                     write!(f, "the response needs a buffer of {needed} bytes: raise BUFFER_LEN")
                 }
                 _ => write!(f, "{error} (does this port need TLS or SASL? The example supports neither)"),

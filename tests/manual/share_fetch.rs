@@ -120,6 +120,17 @@ mod read {
         assert_eq!(printed_jobs(), 4);
     }
 
+    /// The README gives these sizes for a server. Kafka's default limit for a batch is 1 MiB.
+    #[test]
+    fn four_mebibytes_decompress_the_largest_default_record() {
+        let mut memory = vec![0; 4 << 20];
+        let mut decompressor = Decompressor::new(&mut memory, 64 << 20);
+        for codec in [Codec::Gzip, Codec::Snappy, Codec::Lz4, Codec::Zstd] {
+            read(&compressed(codec, 1 << 20), 1, &mut decompressor).unwrap();
+        }
+        assert_eq!(printed_jobs(), 4);
+    }
+
     #[test]
     fn fetches_nothing_after_a_configuration_error() {
         let too_long = i32::MAX.to_be_bytes().to_vec();
@@ -231,14 +242,12 @@ mod receive {
         let frame = [&860_000_i32.to_be_bytes()[..], &vec![0; 860_000]].concat();
         for buffer_size in [16 << 10, 860_003] {
             let result = receive_len(&frame, buffer_size);
-            assert!(matches!(result, Err(Failure::Stop(ReadError::WindowTooSmall { needed: 860_004 }))), "{result:?}");
+            assert!(
+                matches!(result, Err(Failure::Stop(ReadError::Decode(error))) if error.frame_len() == Some(860_000)),
+                "{result:?}"
+            );
         }
         assert_eq!(receive_len(&frame, 860_004).unwrap(), 860_000);
-    }
-
-    #[test]
-    fn stops_above_the_generous_limit_too() {
-        assert!(matches!(receive_len(&i32::MAX.to_be_bytes(), 100), Err(Failure::Stop(_))));
     }
 
     #[test]
@@ -272,7 +281,7 @@ mod frame_size {
         for buffer_size in [16 << 10, 860_003] {
             let error = frame_size(prefix, buffer_size).unwrap_err();
             assert!(error.is_configuration());
-            assert_eq!(error.to_string(), "window too small: at least 860004 bytes are needed");
+            assert_eq!(error.to_string(), "frame above the limit at byte 0: its length is 860000 bytes");
         }
         assert_eq!(frame_size(prefix, 860_004), Ok(860_004));
         assert!(frame_size(i32::MAX.to_be_bytes(), 100).unwrap_err().is_configuration());

@@ -70,7 +70,8 @@ fn a_small_buffer_costs_one_restart() {
     produce_lines("large", &format!("key:{}\n", "x".repeat(860_000)), &[]);
     let mut member = Member { buffer_size: 16 << 10, ..Member::join("small-buffer", &["large"]) };
     let error = member.consume(1).unwrap_err();
-    let ShareError::Batch(ReadError::WindowTooSmall { needed }) = error else { panic!("{error}") };
+    let ShareError::Batch(ReadError::Decode(error)) = error else { panic!("{error}") };
+    let needed = frame::PREFIX + error.frame_len().unwrap();
 
     // The broker releases the record when the connection closes.
     drop(member);
