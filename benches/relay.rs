@@ -15,7 +15,6 @@ use kafka_view::records::{BatchEvent, BatchSettings, NewRecord, RecordBatchBuild
 use kafka_view::relay::{JobCounts, JobMemory, Memory, MessageHead, Relay, Report, Tap};
 use kafka_view::rewrite::Address;
 use kafka_view::{Str, Uuid, Window, frame};
-use std::hint::black_box;
 use std::io::{Read, Write};
 use std::net::{Shutdown, TcpStream};
 use std::sync::Mutex;
@@ -33,6 +32,7 @@ const RESPONSES: usize = 8192;
 
 /// The default size of a Java producer's batches.
 const BATCH_LEN: usize = 16_384;
+const KEY: &[u8] = b"device-1";
 const VALUE_LEN: usize = 100;
 
 #[derive(Clone, Copy, Debug)]
@@ -134,7 +134,7 @@ impl Workload {
         let jobs = Mutex::new(JobCounts::ZERO);
         let count = |_: Option<Str<'_>>, counts: JobCounts| *jobs.lock().unwrap() += counts;
         let mut buffer = [0; 1024];
-        let mut tap = Records { window: Window::new(&mut buffer), events: None, unverified: 0, verified: 0 };
+        let mut tap = Records { window: Window::new(&mut buffer), events: None, sum: 0, unverified: 0, verified: 0 };
         let (rate, exchanges) = self.round(|client, broker| {
             let memory = &mut Memory::new();
             match self.taps {
@@ -158,8 +158,9 @@ impl Workload {
             Taps::Observer => assert_eq!(ranges, partitions),
             Taps::BothObservers => assert_eq!((ranges, runs), (partitions, partitions * RUNS)),
             Taps::JobCounter => assert_eq!(jobs.accepted + jobs.rejected, (partitions * TYPES.len()) as u64),
-            Taps::Records => assert_eq!(tap.verified, exchanges * self.records),
+            Taps::Records => assert_eq!(tap.verified, exchanges * self.records * (KEY.len() + VALUE_LEN)),
         }
+        std::hint::black_box(tap.sum);
         rate
     }
 
@@ -183,7 +184,7 @@ fn advertise(_: Address<'_>) -> Option<(&'static str, u16)> {
 
 /// Returns batches of about `len` bytes in all, and the number of their records.
 fn batches(len: usize) -> (Vec<u8>, usize) {
-    let record = NewRecord { key: Some(b"device-1"), value: Some(&[7; VALUE_LEN]), ..Default::default() };
+    let record = NewRecord { key: Some(KEY), value: Some(&[7; VALUE_LEN]), ..Default::default() };
     let mut batches = Vec::new();
     let mut count = 0;
     while batches.len() < len {
@@ -199,10 +200,12 @@ fn batches(len: usize) -> (Vec<u8>, usize) {
     (batches, count)
 }
 
-/// Reads every record of ShareFetch responses, and counts those whose checksum matches.
+/// Reads every record of ShareFetch responses, and counts the bytes of the keys and values whose checksum matches.
 struct Records<'m> {
     window: Window<'m>,
     events: Option<ChunkedEvents<ShareFetchResponseView<'static>>>,
+    /// It depends on every offset and timestamp, so that they have to be computed.
+    sum: i64,
     unverified: usize,
     verified: usize,
 }
@@ -216,8 +219,9 @@ impl Tap for Records<'_> {
         let Some(events) = &mut self.events else { return };
         let result = events.feed(piece, &mut self.window, |_, next| match next {
             Next::Records(Ok(BatchEvent::Record(record))) => {
-                black_box((record.offset, record.timestamp, record.key, record.value));
-                self.unverified += 1;
+                self.sum = self.sum.wrapping_add(record.offset ^ record.timestamp);
+                self.unverified +=
+                    [record.key, record.value].map(|part| part.map_or(0, <[u8]>::len)).iter().sum::<usize>();
             }
             Next::Records(Ok(BatchEvent::End)) => self.verified += std::mem::take(&mut self.unverified),
             _ => {}

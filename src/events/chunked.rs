@@ -462,6 +462,10 @@ impl<M: WithLifetime> ChunkedEvents<M> {
     ) -> Result<(), ReadError> {
         let mut feed = Feed::new(piece, window);
         while !self.place.has_ended() {
+            if Self::HAS_RECORDS && !SMALL {
+                let capacity = feed.capacity();
+                feed.read_in_place(|bytes| self.short_records(bytes, capacity, &mut on_next));
+            }
             match self.advance(&mut feed, decompressor.as_deref_mut())? {
                 Next::More => {
                     if !feed.advance()? {
@@ -472,6 +476,30 @@ impl<M: WithLifetime> ChunkedEvents<M> {
             }
         }
         Ok(())
+    }
+
+    /// Reads the records at the front of `bytes` that suit the fast path and have at most `capacity` bytes. Returns their total size.
+    #[inline(always)]
+    fn short_records(
+        &mut self,
+        bytes: &[u8],
+        capacity: usize,
+        on_next: &mut impl for<'x> FnMut(&mut Self, Next<'x, EventOf<'x, M>>),
+    ) -> usize {
+        let Content::Records { start, .. } = self.content else { return 0 };
+        self.records.checksum_ahead(bytes, self.at - start);
+        let mut rest = bytes;
+        // `on_next` may skip the field.
+        while let Content::Records { .. } = self.content
+            && let Some((record, size)) =
+                self.records.short_record(rest.get(..capacity).unwrap_or(rest), self.at - start)
+        {
+            rest = rest.get(size..).unwrap_or_default();
+            self.at += size;
+            self.wanted = 0;
+            on_next(self, Next::Records(Ok(BatchEvent::Record(record))));
+        }
+        bytes.len() - rest.len()
     }
 
     /// Most events are records. They take a path that is inlined into the caller's loop, so that they are not copied.

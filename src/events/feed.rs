@@ -10,8 +10,8 @@ const MIN_COPY_LEN: usize = 256;
 
 /// A piece of a message, and the window with the unread bytes of earlier pieces.
 ///
-/// While the window has unread bytes, the reader reads there. Otherwise, it reads `piece[start..end]`. That part is never larger than
-/// the window, so whether an item fits does not depend on where the pieces end.
+/// While the window has unread bytes, the reader reads there. Otherwise, it reads the piece. It never sees more of the piece at once than
+/// the window could hold, so whether an item fits does not depend on where the pieces end.
 pub(crate) struct Feed<'f, 'w> {
     window: &'f mut Window<'w>,
     piece: &'f [u8],
@@ -52,16 +52,38 @@ impl<'f, 'w> Feed<'f, 'w> {
         taken
     }
 
+    /// Lets `read` take bytes from the whole rest of the piece, if the reader has left the window. `read` returns their number, and must take
+    /// no item that is larger than the window.
+    #[inline(always)]
+    pub(super) fn read_in_place(&mut self, read: impl FnOnce(&'f [u8]) -> usize) {
+        if self.return_to_piece() {
+            self.start += read(self.piece.get(self.start..).unwrap_or_default());
+            self.show_piece();
+        }
+    }
+
     fn show_more(&mut self) {
-        let held = self.window.unread().len();
-        let Some(start) = self.start.checked_sub(held) else {
+        if self.return_to_piece() {
+            self.show_piece();
+        } else {
             // Doubling limits how often an incomplete item is read again.
-            return self.copy(held.max(MIN_COPY_LEN));
-        };
-        // The window has no byte of an earlier piece, so the reader continues in this one.
+            self.copy(self.window.unread().len().max(MIN_COPY_LEN));
+        }
+    }
+
+    /// Empties the window if it has no byte of an earlier piece. Returns whether the reader continues in this piece.
+    #[inline]
+    fn return_to_piece(&mut self) -> bool {
+        let held = self.window.unread().len();
+        let Some(start) = self.start.checked_sub(held) else { return false };
         self.window.consume(held);
         self.start = start;
-        self.end = self.piece.len().min(start.saturating_add(self.capacity()));
+        true
+    }
+
+    #[inline]
+    fn show_piece(&mut self) {
+        self.end = self.piece.len().min(self.start.saturating_add(self.capacity()));
     }
 
     /// Moves up to `n` bytes from the piece into the window.

@@ -175,6 +175,14 @@ impl ChunkedRecords {
         Some((record, r.at))
     }
 
+    /// Extends the checksum of an uncompressed batch over all of its bytes in `bytes`, which start at position `at` in the field.
+    #[inline]
+    pub(crate) fn checksum_ahead(&mut self, bytes: &[u8], at: usize) {
+        if let State::Record = self.state {
+            self.update_crc(bytes.get(..self.end - at).unwrap_or(bytes), at, Format::Batch);
+        }
+    }
+
     /// The fast path between batches. Returns the end of an intact batch, or the start of an uncompressed batch whose header is at
     /// the front of `bytes`. Also returns the number of bytes read. `left` is the number of bytes left in the field.
     #[inline(always)]
