@@ -22,7 +22,8 @@ pub(crate) struct Feed<'f, 'w> {
 }
 
 impl<'f, 'w> Feed<'f, 'w> {
-    #[inline]
+    #[cfg_attr(kafka_view_small, inline(never))]
+    #[cfg_attr(not(kafka_view_small), inline)]
     pub(crate) fn new(piece: &'f [u8], window: &'f mut Window<'w>) -> Self {
         let mut feed = Feed { window, piece, start: 0, end: 0 };
         feed.show_more();
@@ -43,12 +44,17 @@ impl<'f, 'w> Feed<'f, 'w> {
         Ok(true)
     }
 
-    /// Releases the first `n` unread bytes, or all if there are fewer, and returns them.
-    #[inline]
+    /// Releases up to `n` of the next bytes, and returns them. They are empty only if the piece is used up.
+    #[cfg_attr(kafka_view_small, inline(never))]
+    #[cfg_attr(not(kafka_view_small), inline)]
     pub(crate) fn take(&mut self, n: usize) -> &[u8] {
-        let (unread, start) = self.unread_and_start();
-        let taken = unread.get(..n).unwrap_or(unread);
-        *start += taken.len();
+        if !self.window.is_empty() {
+            return self.window.take(n);
+        }
+        let rest = self.piece.get(self.start..).unwrap_or_default();
+        let taken = rest.get(..n).unwrap_or(rest);
+        self.start += taken.len();
+        self.show_piece();
         taken
     }
 
@@ -62,6 +68,7 @@ impl<'f, 'w> Feed<'f, 'w> {
         }
     }
 
+    #[cfg_attr(not(kafka_view_small), inline)]
     fn show_more(&mut self) {
         if self.return_to_piece() {
             self.show_piece();

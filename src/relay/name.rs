@@ -23,6 +23,7 @@ impl Name {
     }
 
     /// Replaces a copy. A name that is too long becomes `None`.
+    #[cfg_attr(kafka_view_small, inline(never))]
     pub(super) fn remember(copy: &mut Option<Name>, name: Option<Str<'_>>) {
         if !name.is_some_and(|name| copy.get_or_insert_default().set(name)) {
             *copy = None;

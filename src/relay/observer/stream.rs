@@ -86,30 +86,29 @@ impl<R: Reporter> Stream<R> {
         let size = window.capacity();
         let mut feed = Feed::new(piece, window);
         loop {
-            if self.content_left > 0 {
+            while self.content_left > 0 {
                 let content = feed.take(self.content_left);
+                if content.is_empty() {
+                    return Ok(Reading::Unfinished);
+                }
                 self.content_left -= content.len();
-                if !content.is_empty() {
-                    self.reporter.content(content, self.content_left, reports);
-                    continue;
-                }
-            } else {
-                match &self.events.next_part_in::<STREAMED>(&mut feed) {
-                    Ok((Next::Event(event), content_len)) => {
-                        self.reporter.event(event, reports)?;
-                        if R::is_last(event) {
-                            return Ok(Reading::Finished);
-                        }
-                        self.content_left = *content_len;
-                        continue;
-                    }
-                    Ok((Next::More, _)) => {}
-                    Ok((Next::End | Next::Records(_) | Next::Bytes { .. }, _)) => return Ok(Reading::Finished),
-                    Err(error) => return Err(miss_cause(*error, size)),
-                }
+                self.reporter.content(content, self.content_left, reports);
             }
-            if !advance(&mut feed)? {
-                return Ok(Reading::Unfinished);
+            match &self.events.next_part_in::<STREAMED>(&mut feed) {
+                Ok((Next::Event(event), content_len)) => {
+                    self.reporter.event(event, reports)?;
+                    if R::is_last(event) {
+                        return Ok(Reading::Finished);
+                    }
+                    self.content_left = *content_len;
+                }
+                Ok((Next::More, _)) => {
+                    if !advance(&mut feed)? {
+                        return Ok(Reading::Unfinished);
+                    }
+                }
+                Ok((Next::End | Next::Records(_) | Next::Bytes { .. }, _)) => return Ok(Reading::Finished),
+                Err(error) => return Err(miss_cause(*error, size)),
             }
         }
     }
