@@ -271,7 +271,7 @@ pub enum EncodeErrorKind {
     /// so a count or size would have been wrong.
     ElementsChanged,
     /// A Produce, ShareFetch or ShareAcknowledge request lists a partition twice, in the same entry of its topic or in another
-    /// one. Kafka would report success, but ignore the records or acknowledgements of the earlier one.
+    /// one. Kafka would ignore the records or acknowledgements of the earlier one, and usually report success.
     ///
     /// Topics are compared by name up to Produce 12, and otherwise by ID. A request is not checked if its array of topics is a
     /// view's array, even if [`encode_with`](crate::Array::encode_with) changes it. To skip the check, use

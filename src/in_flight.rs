@@ -298,7 +298,7 @@ impl<const N: usize, T> InFlight<N, T> {
         Some((request.0, context))
     }
 
-    /// Removes the oldest request, for a gateway whose request timed out or an observer that missed the response.
+    /// Removes the oldest request, for a proxy whose request timed out or an observer that missed the response.
     pub fn forget_oldest(&mut self) -> Option<(RequestPreamble, T)> {
         self.requests.pop_front().map(|(request, context)| (request.0, context))
     }

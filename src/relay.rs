@@ -18,10 +18,10 @@
 //! use kafka_view::relay::{Memory, Relay, Report};
 //! use kafka_view::rewrite::Address;
 //!
-//! /// The gateway listens for broker N on the port 19090 + N.
+//! /// The proxy listens for broker N on the port 19090 + N.
 //! fn advertise(broker: Address<'_>) -> Option<(&'static str, u16)> {
 //!     let id = u16::try_from(broker.broker_id?).ok()?;
-//!     Some(("gateway.example.org", id.checked_add(19090)?))
+//!     Some(("proxy.example.org", id.checked_add(19090)?))
 //! }
 //!
 //! async fn serve<R: Read, W: Write<Error = R::Error>>(client: (R, W), broker: (R, W)) {
@@ -184,8 +184,8 @@ where
     /// Creates the relay for a new connection.
     ///
     /// `advertise` gets each broker address in a response, possibly more than once. It returns the host and the port at which
-    /// clients reach that broker through your gateway. If it returns `None`, clients get the unreachable address `invalid:0`, so that
-    /// they cannot bypass the gateway. Their requests for that broker then time out, so log its ID and address.
+    /// clients reach that broker through your proxy. If it returns `None`, clients get the unreachable address `invalid:0`, so that
+    /// they cannot bypass the proxy. Their requests for that broker then time out, so log its ID and address.
     ///
     /// `observe` gets the [`Report`]s of each response, before the client has received the end of that response. The response waits
     /// while `observe` runs, so it should not block.

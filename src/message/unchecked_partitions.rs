@@ -7,9 +7,9 @@ use crate::wire::{Write, Writer};
 
 /// A request that is encoded without the check for [`DuplicatePartition`](crate::EncodeErrorKind::DuplicatePartition).
 ///
-/// **Kafka loses the records or acknowledgements of a repeated partition, and reports success.** Use this only if your request
-/// cannot have one, for example because it is built from the keys of a map. It saves the check's flash and its time, which can be
-/// quadratic in the number of partitions. It also lifts [the check's limit](crate::EncodeErrorKind::TooManyPartitions).
+/// **Kafka loses the records or acknowledgements of a repeated partition, and usually reports success.** Use this only if your
+/// request cannot have one, for example because it is built from the keys of a map. It saves the check's flash and its time, which can
+/// be quadratic in the number of partitions. It also lifts [the check's limit](crate::EncodeErrorKind::TooManyPartitions).
 ///
 /// ```
 /// use kafka_view::messages::share_fetch::{FetchPartition, FetchTopic, ShareFetchRequest};

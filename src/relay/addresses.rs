@@ -9,7 +9,7 @@ use crate::schema::{ChunkedSelect, Entity, MessageKind, Schema};
 use crate::window::Window;
 use crate::{ApiKey, DecodeError};
 
-/// The address of a broker that the gateway does not serve. The name is reserved, and never resolves (RFC 6761).
+/// The address of a broker that the proxy does not serve. The name is reserved, and never resolves (RFC 6761).
 const UNREACHABLE: (&str, u16) = ("invalid", 0);
 
 /// A padded response leaves this much room for each host: the longest DNS name, and a longer varint before it.
