@@ -1,4 +1,4 @@
-//! A gateway with 36 KiB of RAM per connection. It prints the acquired records, and the committed offsets that clients fetch. Every ten
+//! A proxy with 36 KiB of RAM per connection. It prints the acquired records, and the committed offsets that clients fetch. Every ten
 //! seconds, it also prints how the jobs of each share group have ended.
 //!
 //! It takes a port, and the ID and the address of each broker. Clients reach broker N at that port plus N:
@@ -59,7 +59,7 @@ async fn main() -> Outcome {
 struct Broker {
     id: i32,
     address: String,
-    /// The gateway's port for this broker.
+    /// The proxy's port for this broker.
     port: u16,
 }
 

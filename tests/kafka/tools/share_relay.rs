@@ -1,4 +1,4 @@
-//! A gateway with every kind of tap, for `tests/kafka/relay`. It prints each share report with its group, the counts of jobs, and the
+//! A proxy with every kind of tap, for `tests/kafka/relay`. It prints each share report with its group, the counts of jobs, and the
 //! records of Produce and ShareFetch.
 //!
 //! It has the arguments of `examples/async_relay.rs`. The relay's buffers are those of a small device, and the observer of requests has

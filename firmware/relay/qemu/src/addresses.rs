@@ -15,13 +15,13 @@ static LISTEN_PORT: AtomicU16 = AtomicU16::new(0);
 /// The IDs of the latest brokers that were logged.
 static LOGGED: Mutex<RefCell<HistoryBuf<i32, 16>>> = Mutex::new(RefCell::new(HistoryBuf::new()));
 
-/// Sets the broker that the gateway serves, and the port at which it does so.
+/// Sets the broker that the proxy serves, and the port at which it does so.
 pub fn serve(broker_id: i32, listen_port: u16) {
     BROKER_ID.store(broker_id, Relaxed);
     LISTEN_PORT.store(listen_port, Relaxed);
 }
 
-/// Returns the gateway's address for the broker that it serves. Logs any other broker once.
+/// Returns the proxy's address for the broker that it serves. Logs any other broker once.
 pub fn advertise(broker: Address<'_>) -> Option<(&'static str, u16)> {
     if broker.broker_id == Some(BROKER_ID.load(Relaxed)) {
         return Some((ADVERTISED_HOST, LISTEN_PORT.load(Relaxed)));
