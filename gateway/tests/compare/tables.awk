@@ -47,7 +47,8 @@ function show_ratio(mode, figure, peer,    value) {
 
 END {
   title["gateway"] = "**gateway**"; title["baseline"] = "gateway, " baseline; title["direct"] = "no proxy"
-  title["relay"] = "relay"; title["tap"] = "`tap`"; title["shotover"] = "Shotover 0.7.4"; title["kroxylicious"] = "Kroxylicious 0.12"
+  title["relay"] = "plain copier"; title["tap"] = "`tap`"
+  title["shotover"] = "Shotover 0.7.4"; title["kroxylicious"] = "Kroxylicious 0.12"
   title["plain"] = "plaintext"; title["tls"] = "TLS"; title["tenant"] = "tenant"
 
   large = "| listener | proxy | produce, MB/s | CPU s/GB | fetch, MB/s | CPU s/GB | MB idle | MB peak |\n|---|---|--:|--:|--:|--:|--:|--:|\n"
