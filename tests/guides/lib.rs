@@ -145,6 +145,12 @@ mod reading {}
 #[doc = include_str!("../../docs/relay-firmware.md")]
 mod relay_firmware {}
 
+// That page tells users to copy this file, and says that it also compiles with the smoltcp that embassy-net uses.
+#[doc = "```"]
+#[doc = include_str!("../../firmware/relay/src/slot.rs")]
+#[doc = "```"]
+mod relay_firmware_slot {}
+
 #[doc = include_str!("../../docs/share-groups.md")]
 mod share_groups {}
 

@@ -52,11 +52,14 @@ fn the_page_on_share_groups_shows_the_member_that_the_tests_run() {
 #[test]
 fn the_page_on_poll_loops_shows_the_code_of_the_firmware() {
     let page = read("docs/relay-firmware.md");
-    for file in ["firmware/relay/src/slot.rs", "firmware/relay/src/jobs.rs"] {
-        let source = read(file);
-        let (_module_docs, code) = source.split_once("\n\n").unwrap();
-        assert!(page.contains(&format!("```rust\n{code}```")), "docs/relay-firmware.md differs from {file}");
-    }
+    let counter = read("firmware/relay/src/jobs.rs");
+    let (_module_docs, code) = counter.split_once("\n\n").unwrap();
+    assert!(page.contains(&format!("```rust\n{code}```")), "docs/relay-firmware.md differs from jobs.rs");
+
+    let (_, rest) = page.split_once("```rust,ignore\n").unwrap();
+    let (method, _) = rest.split_once("```").unwrap();
+    let indented = method.lines().flat_map(|line| ["    ", line, "\n"]).collect::<String>();
+    assert!(read("firmware/relay/src/slot.rs").contains(&indented), "docs/relay-firmware.md differs from slot.rs");
 }
 
 #[test]

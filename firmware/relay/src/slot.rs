@@ -1,4 +1,4 @@
-//! Relays one connection after another between two sockets of smoltcp. docs/relay-firmware.md shows and explains this code.
+//! Relays one connection after another between two sockets of smoltcp. docs/relay-firmware.md explains this code.
 
 use core::cell::Cell;
 use core::ops::Range;
