@@ -18,6 +18,6 @@ function range(table) {
 
 END {
   print "### CPU, memory and traffic\n"
-  print "Over all runs, kafka-view takes " range("CPU") " times the better peer's CPU per record, and " range("Peak") " times its memory."
+  print "Over all workloads, kafka-view takes " range("CPU") " times the better peer's CPU per record, and " range("Peak") " times its memory."
   print "Its consumers transfer " range("Bytes") " times the stored bytes."
 }
