@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import './address.mjs';
 import { SHIFT } from './browser.mjs';
 import './clipboard.mjs';
 import './places.mjs';

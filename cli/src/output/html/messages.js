@@ -3,6 +3,9 @@
 /** Larger messages are printed as plain text. */
 const LARGEST_PRINT = 1 << 16;
 
+/** The milliseconds that the address waits for more changes. Some browsers refuse more than a few changes per second. */
+const ADDRESS_DELAY = 200;
+
 /** The messages of a page. Each is read and drawn when it is first needed. */
 class Messages {
   #messages = new Map();
@@ -17,6 +20,7 @@ class Messages {
     }
     addEventListener('click', ({ target }) => target.closest('.messages summary') || this.#closeList());
     addEventListener('keydown', ({ key }) => key === 'Escape' && this.#closeList());
+    addEventListener('click', ({ target }) => this.#prepareLink(target.closest('a')));
     addEventListener('hashchange', () => this.#followAddress());
     addEventListener('resize', () => this.view.layOut());
     addEventListener('beforeprint', () => this.#print(true));
@@ -33,7 +37,8 @@ class Messages {
 
   /** Shows a message in place of the others, and makes its view the current one. */
   show(section) {
-    clearTimeout(this.#timer);
+    // The first message is the one that the address has asked for.
+    if (this.view) this.#updateAddressSoon();
     for (const other of this.sections) other.hidden = other !== section;
     for (const link of document.querySelectorAll('.messages a')) {
       if (link.hash === `#${section.id}`) link.setAttribute('aria-current', 'true');
@@ -46,7 +51,7 @@ class Messages {
     this.#closeList();
     if (!this.views.has(section)) {
       const schema = this.#schemas.get(section.dataset.name) ?? new Schema();
-      this.views.set(section, new View(section, this.messageOf(section), schema, () => this.#updateAddress()));
+      this.views.set(section, new View(section, this.messageOf(section), schema, () => this.#updateAddressSoon()));
     }
     this.view = this.views.get(section);
     this.number = this.sections.indexOf(section);
@@ -76,10 +81,22 @@ class Messages {
     if (at || field) this.view.follow(at, field);
   }
 
-  #updateAddress() {
-    // Some browsers refuse more than a few changes of the address per second.
+  #updateAddressSoon() {
     clearTimeout(this.#timer);
-    this.#timer = setTimeout(() => history.replaceState(null, '', this.view.address(this.view.selection)), 200);
+    this.#timer = setTimeout(() => this.#updateAddress(), ADDRESS_DELAY);
+  }
+
+  #updateAddress() {
+    clearTimeout(this.#timer);
+    history.replaceState(null, '', this.view.address(this.view.selection));
+  }
+
+  /** Runs before the browser follows a link. The browser compares the link with the address, and saves the address for Back. */
+  #prepareLink(link) {
+    if (!link) return;
+    this.#updateAddress();
+    // A link to the current address causes no `hashchange`.
+    if (link.href === location.href) this.#followAddress();
   }
 
   /** Prints all messages with all their lines, or the plain text if they are large. */

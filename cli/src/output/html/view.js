@@ -86,9 +86,10 @@ class View {
     this.select(at ? resolveBytes(this.message, at, field) : resolveName(this.message, this.schema, field));
   }
 
-  /** The address of a selection. */
+  /** The address of a selection. If nothing is selected, it names only the message. */
   address(selection) {
-    return `${location.href.split('#')[0]}#${this.section.id}&${linkTo(this.message, selection)}`;
+    const ofMessage = `${location.href.split('#')[0]}#${this.section.id}`;
+    return isNothing(selection) ? ofMessage : `${ofMessage}&${linkTo(this.message, selection)}`;
   }
 
   /** Selects the previous or next field that has no fields of its own. */
