@@ -99,6 +99,51 @@ test('a search also selects a header, an old message or a batch that the tree le
   assert.equal(value, hex('<10001>'));
 });
 
+test('a search finds the labels of the elements that the tree leaves out', async () => {
+  const records = Array.from({ length: 3000 }, (_, i) => ['k', i === 2505 || i === 2700 ? 'see offset 3509' : 'v']);
+  for (const isCompressed of [false, true]) {
+    await browser.open(produce(batch(records, { isCompressed, baseOffset: 1000n })));
+    for (const [query, ...expected] of [
+      ['offset 3500', '1 of 1', 'Record[2500]', 'offset 3500'],
+      ['OFFSET 3999', '1 of 1', 'Record[2999]', 'offset 3999'],
+      ['offset 2000', '1 of 1', 'Record[1000]', 'offset 2000'],
+      ['record[1234', '1 of 1', 'Record[1234]', 'offset 2234'],
+      // Ten labels and two values match. Record[2505] has both, and is one match.
+      ['offset 350', '1 of 11', 'Record[2500]', 'offset 3500'],
+    ]) {
+      const { found, selected, title } = await searchFor(query);
+      assert.deepEqual([found, selected, title], expected, query);
+    }
+    await browser.press('Enter');
+    assert.equal((await state()).selected, 'Record[2501]');
+    await browser.press('Enter', SHIFT);
+    await browser.press('Enter', SHIFT);
+    assert.equal((await state()).selected, 'Record[2700]');
+    assert.equal((await searchFor('offset 4000')).found, '0 of 0');
+  }
+
+  const numbers = (length) => Array.from({ length }, (_, i) => i);
+  const messages = Buffer.concat(numbers(1200).map((i) => oldMessage(i, 'v')));
+  const batches = Buffer.concat(numbers(10003).map((i) => batch([], { baseOffset: BigInt(7 * i) })));
+  for (const [bytes, query, name] of [
+    [batch([['k', 'v', Array(200).fill(['name', 'v'])]]), 'header[150', 'header[150]'],
+    [oldMessage(1199, gzipSync(messages), 1), 'offset 1100', 'Message[1100]'],
+    [batches, 'offset 70007', 'RecordBatch[10001]'],
+  ]) {
+    await browser.open(produce(bytes));
+    const { found, selected } = await searchFor(query);
+    assert.deepEqual([found, selected], ['1 of 1', name], query);
+  }
+});
+
+test('matches in labels count toward the limit of a search', async () => {
+  await browser.open(produce(batch(Array(11001).fill(['k', 'v']))));
+  const { found, gaps } = await searchFor('Record[');
+  assert.equal(found, '1 of 11000+');
+  assert.match(gaps, /stops after 10,000 matches/);
+  assert.equal((await searchFor('offset 11000')).selected, 'Record[11000]');
+});
+
 test('a page that cannot hold a record names a command that prints it', async () => {
   const large = [null, Buffer.alloc(17 << 20, 'x')];
   await browser.open(produce(batch([['k', 'needle'], large], { isCompressed: true })));

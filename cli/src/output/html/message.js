@@ -11,6 +11,9 @@ const isBatch = (row) => row.region === 'batch' && row.document !== undefined;
 /** Whether a row is an element of an array, a batch, a record or a header of a record. */
 const isElement = (row) => isBatch(row) || /^(records\/)?\d+$/.test(row.pointer);
 
+/** Orders two selections of a message by their rows. The elements of a summary share its index. */
+const compareRows = ({ row: one }, { row: other }) => one.index - other.index || one.from - other.from;
+
 /** The bytes and fields of a message, from `data` in data.rs. Offsets count from the start of the input. */
 class Message {
   constructor({ start, bytes, masked, texts, rows, decompressed, documents, damaged }) {
@@ -121,19 +124,20 @@ class Message {
    * Each match in a summary takes one from `room.left`.
    */
   find(query, room) {
-    const inBytes = new Map();
+    const byRow = new Map();
     for (const source of [this.bytes, ...this.decompressed.values()]) {
-      source.find(query, (match) => this.#addMatch(inBytes, source, match, room));
+      source.find(query, (match) => this.#addMatch(byRow, source, match, room));
     }
+    for (const summary of this.rows.filter((row) => row.elements)) this.#addLabels(byRow, summary, query, room);
     const [isInWords, isInValue] = [query.isInWords, query.isInValue].map((isIn) => {
       const known = [];
       return (number) => (known[number] ??= isIn.call(query, this.texts[number]));
     });
     // The first row is the message as a whole, which has no line in the tree. Only its bytes can match.
-    const found = inBytes.get(this.rows[0]) ?? [];
+    const found = byRow.get(this.rows[0]) ?? [];
     for (const row of this.rows.slice(1)) {
       const [name, kind, about, value] = row.searched;
-      const selections = inBytes.get(row);
+      const selections = byRow.get(row);
       const isNamed = isInWords(name) || isInValue(value);
       if (selections && (row.unlisted || !isNamed)) found.push(...selections);
       else if (isNamed) found.push(this.whole(row));
@@ -143,7 +147,7 @@ class Message {
   }
 
   /** Adds a match to the selections of its row. Returns the offset from which another match would count. */
-  #addMatch(inBytes, source, match, room) {
+  #addMatch(byRow, source, match, room) {
     const first = source.at(match.from);
     const summary = first.unlisted ? first : first.summary;
     if (summary && --room.left < 0) return summary.to;
@@ -152,13 +156,25 @@ class Message {
     // Codecs store new text as it is, so the compressed bytes often repeat a match in the records.
     selection.isWeak = this.decompressed.has(row.index);
     const listed = row.summary ?? row;
-    if (!inBytes.has(listed)) inBytes.set(listed, []);
-    const selections = inBytes.get(listed);
+    if (!byRow.has(listed)) byRow.set(listed, []);
+    const selections = byRow.get(listed);
     if (row.unlisted || selections.at(-1)?.row !== row) selections.push(selection);
     if (row.unlisted) return match.to;
     // In a field that has been found, only a match that reaches beyond its end can be new.
     const size = match.to - match.from;
     return Math.max(match.from + 1, first.children ? 0 : first.to - size + 1);
+  }
+
+  /** Adds the elements whose labels match to the selections of their summary, unless their bytes have matched. */
+  #addLabels(byRow, summary, query, room) {
+    const selections = byRow.get(summary) ?? [];
+    const known = new Set(selections.map(({ row }) => row));
+    for (const { row, isWeak } of summary.elements.find(query)) {
+      if (known.has(row)) continue;
+      if (--room.left < 0) break;
+      selections.push({ ...this.whole(row), isWeak });
+    }
+    if (selections.length) byRow.set(summary, selections.sort(compareRows));
   }
 
   /** The texts in a selection. A match in a summary comes with the text around it. */

@@ -16,9 +16,6 @@ function findInMessage(message, query, room) {
   return places.concat(others).sort(compareRows);
 }
 
-/** Orders two selections of a message by their rows. The elements of a summary share its index. */
-const compareRows = ({ row: one }, { row: other }) => one.index - other.index || one.from - other.from;
-
 /** Marks the rows of some hits, or removes their marks. A summary has the mark of its elements. */
 function markHits(hits, isHit) {
   for (const { selection } of hits.filter((hit) => hit.selection)) {
@@ -96,7 +93,7 @@ class MessageSearch {
   #describeGaps(all) {
     const unlisted = all.reduce((sum, message) => sum + message.unlisted, 0);
     const gaps = [
-      unlisted && `The tree leaves out ${count(unlisted, 'element')}, where only the bytes are searched.`,
+      unlisted && `The tree leaves out ${count(unlisted, 'element')}, whose fields are searched only as bytes.`,
       all.some((message) => message.mayHideBatches) && 'Batches among them are not decompressed.',
       this.#hasMore && `The search stops after ${MOST_UNLISTED_MATCHES.toLocaleString('en')} matches there.`,
       all.some((message) => message.lacksRecords) && `The page leaves out some decompressed records. ${PRINT_RECORDS}`,

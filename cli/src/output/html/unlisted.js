@@ -48,12 +48,16 @@ const ELEMENT_FORMATS = new Map([
   ],
 ]);
 
+/** The number of elements whose labels a search reads as one text. */
+const LABELS_PER_BLOCK = 1000;
+
 /** The elements that a summary stands for. Their rows have the summary's index, and are not among the message's rows. */
 class Unlisted {
   #summary;
   #format;
   #starts;
   #rows = new Map();
+  #blocks = [];
 
   /** Returns undefined if the elements cannot be told apart. */
   static of(summary) {
@@ -85,10 +89,28 @@ class Unlisted {
     const starts = this.#findStarts();
     const place = number - this.first;
     if (place < 0 || place >= starts.length) return undefined;
-    if (!this.#rows.has(number)) {
-      this.#rows.set(number, this.#makeRow(number, starts[place], starts[place + 1] ?? this.#summary.to));
-    }
+    if (!this.#rows.has(number)) this.#rows.set(number, this.#makeRow(number));
     return this.#rows.get(number);
+  }
+
+  /**
+   * Yields each row whose name, value or type matches a query, and whether only its type does. There may be millions of
+   * elements, so their labels are kept as long texts, and only the blocks whose text matches are examined.
+   */
+  *find(query) {
+    const end = this.first + this.#findStarts().length;
+    for (let block = 0, first = this.first; first < end; block++, first += LABELS_PER_BLOCK) {
+      const length = Math.min(LABELS_PER_BLOCK, end - first);
+      const labels = () => Array.from({ length }, (_, i) => this.#describe(first + i));
+      this.#blocks[block] ??= labels()
+        .map(({ name, kind, value }) => `${name}\n${kind}\n${value}`)
+        .join('\n');
+      if (!query.isInWords(this.#blocks[block])) continue;
+      for (const [i, { name, kind, value }] of labels().entries()) {
+        const isNamed = query.isInWords(name) || query.isInValue(value);
+        if (isNamed || query.isInWords(kind)) yield { row: this.get(first + i), isWeak: !isNamed };
+      }
+    }
   }
 
   #findStarts() {
@@ -100,10 +122,18 @@ class Unlisted {
     return this.#starts;
   }
 
-  #makeRow(number, from, to) {
+  /** The bytes of an element, and how its row differs from the summary. */
+  #describe(number) {
+    const summary = this.#summary;
+    const from = this.#starts[number - this.first];
+    const to = this.#starts[number - this.first + 1] ?? summary.to;
+    const described = this.#format.describe(summary.source, from, to, summary);
+    return { from, to, value: '', ...described, name: `${described.name}[${number}]` };
+  }
+
+  #makeRow(number) {
     const summary = this.#summary;
     const { index, end, depth, place, parent, region, source, isInner } = summary;
-    const { name, ...described } = this.#format.describe(source, from, to, summary);
     return {
       summary,
       index,
@@ -115,15 +145,11 @@ class Unlisted {
       source,
       isInner,
       number,
-      name: `${name}[${number}]`,
-      value: '',
       about: 'The tree leaves out its fields, because the list is long.',
-      from,
-      to,
       pointer: isBatch(parent) ? `records/${number}` : String(number),
       children: 0,
       isOdd: number % 2 === 1,
-      ...described,
+      ...this.#describe(number),
     };
   }
 }
