@@ -153,6 +153,9 @@ fn a_site_has_every_version_and_its_links_work() {
     let requests = ApiKey::ALL.iter().filter_map(|&api| Message::of(api, MessageKind::Request));
     let versions: usize = requests.map(|request| request.schema().versions().count()).sum();
     assert_eq!(files.len(), versions + 3, "besides the versions, there are the index, the styles and the script");
+    let size = |file: &Path| std::fs::metadata(dir.join(file)).unwrap().len();
+    let total: u64 = files.iter().map(|file| size(file.as_ref())).sum();
+    assert!(size("index.html".as_ref()) < total / 40, "the index stores each text of the pages only once");
     for file in files.iter().filter(|file| file.to_str().unwrap().ends_with(".html")) {
         let page = std::fs::read_to_string(dir.join(file)).unwrap();
         for tag in tags(&page) {

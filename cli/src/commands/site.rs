@@ -3,8 +3,7 @@
 use super::sample;
 use crate::error::Error;
 use crate::inspect::changes::{ABOUT_ENCODING, Change, Changes};
-use crate::names;
-use crate::output::html::{Assets, Page, SCRIPT, STYLES, write_document};
+use crate::output::html::{Assets, Page, PageTexts, SCRIPT, STYLES, write_document};
 use crate::output::notes::{CURRENT_KAFKA, is_removed};
 use crate::output::schema;
 use crate::value::{first_sentence, snake_case};
@@ -25,18 +24,19 @@ pub(crate) fn run(dir: &Path) -> Result<(), Error> {
     write("page.css", STYLES.as_bytes())?;
     write("page.js", SCRIPT.as_bytes())?;
     let apis: Vec<_> = ApiKey::ALL.iter().filter_map(|&api| Api::new(api)).collect();
-    let mut index = Vec::new();
-    write_index(&apis, &mut index)?;
-    write("index.html", &index)?;
+    let mut texts = PageTexts::default();
     for api in &apis {
         for version in api.versions() {
             let mut page = Vec::new();
-            api.write_page(version, &mut page)?;
+            api.write_page(version, &mut texts, &mut page)?;
             write(&file(api.name, version), &page)?;
         }
     }
-    Ok(())
+    let mut index = Vec::new();
+    write_index(&apis, &texts, &mut index)?;
+    write("index.html", &index)
 }
+
 /// The file with the page of a version.
 fn file(api: &str, version: i16) -> String {
     format!("{api}-{version}.html")
@@ -87,13 +87,15 @@ impl Api {
         }
     }
 
-    fn write_page(&self, version: i16, out: &mut Vec<u8>) -> Result<(), Error> {
+    /// Writes the page of a version, and adds its texts to `texts`.
+    fn write_page(&self, version: i16, texts: &mut PageTexts, out: &mut Vec<u8>) -> Result<(), Error> {
         let mut page = Page::default();
         for message in self.messages() {
             let changes = version.checked_sub(1).filter(|&old| message.schema().has_version(old));
             let changes = changes.map_or_else(Markup::default, |old| self.changes(message, old, version));
             sample::add_to_page(&mut page, message, version, &changes)?;
         }
+        texts.add(self.key, &page);
         page.write(&format!("{} v{version}", self.name), Assets::Beside, &self.links(Some(version)), out)
     }
 
@@ -143,11 +145,11 @@ const fn class(change: Change) -> &'static str {
 }
 
 /// Writes the page that lists the APIs.
-fn write_index(apis: &[Api], out: &mut Vec<u8>) -> Result<(), Error> {
+fn write_index(apis: &[Api], texts: &PageTexts, out: &mut Vec<u8>) -> Result<(), Error> {
     let bar = html! {
         label.search {
-            span.hidden { "Search APIs by name, key or field" }
-            input type="search" placeholder="Search APIs by name, key or field" autocomplete="off" spellcheck="false";
+            span.hidden { "Search APIs, fields, errors, KIPs" }
+            input type="search" placeholder="Search APIs, fields, errors, KIPs" autocomplete="off" spellcheck="false";
             output {}
             kbd { "/" }
         }
@@ -180,7 +182,10 @@ fn write_index(apis: &[Api], out: &mut Vec<u8>) -> Result<(), Error> {
         }
         (headers())
     };
-    write_document("The Kafka protocol", Assets::Beside, &bar, out, |out| out.write_all(main.0.as_bytes()))
+    write_document("The Kafka protocol", Assets::Beside, &bar, out, |out| {
+        out.write_all(main.0.as_bytes())?;
+        texts.write(out)
+    })
 }
 
 /// The fields of each header version.
@@ -214,17 +219,8 @@ fn index_row(api: &Api) -> Markup {
         versions.dedup();
         versions.iter().map(|version| format!("v{version}")).collect::<Vec<_>>().join(", ")
     };
-    // Field names are searched, but not shown.
-    let mut fields: Vec<_> = api
-        .messages()
-        .iter()
-        .flat_map(|message| message.schema().struct_ids().flat_map(|node| names::fields(*message, node)))
-        .map(|(_, info)| info.name)
-        .collect();
-    fields.sort_unstable();
-    fields.dedup();
     html! {
-        tr data-key=(api.key.0) data-names={ (api.name) " " (fields.join(" ")) } {
+        tr {
             td.key { (api.key.0) }
             th scope="row" { a href=(file(api.name, newest)) { (api.name) } p { (about) } }
             td { (api.links(None)) }

@@ -5,6 +5,7 @@
 
 mod data;
 mod escape;
+mod page_texts;
 mod totals;
 mod values;
 
@@ -23,6 +24,8 @@ use std::io::{self, Write};
 use std::ops::Range;
 use totals::Totals;
 use values::{Converter, Values};
+
+pub(crate) use page_texts::PageTexts;
 
 /// The styles of all pages.
 pub(crate) const STYLES: &str = include_str!("html/page.css");

@@ -142,6 +142,22 @@ pub(crate) fn to_html(message: Message) -> Markup {
     }
 }
 
+/// The texts in the tables of [`to_html`], for a search.
+pub(crate) fn to_texts(message: Message) -> Vec<String> {
+    let mut texts = Vec::new();
+    for error in errors(message) {
+        texts.push(format!("{} {}", error.code, error.code.0));
+        texts.push(level_names(error).join(", "));
+        texts.push(error.cause.to_owned());
+        texts.push(error.advice.to_owned());
+    }
+    for note in history(message) {
+        texts.push(status(message, note).to_owned());
+        texts.push(note.about.to_owned());
+    }
+    texts
+}
+
 fn headings(names: &[&str]) -> Markup {
     html! { thead { tr { @for name in names { th scope="col" { (name) } } } } }
 }

@@ -7,6 +7,7 @@ import { test } from 'node:test';
 import './address.mjs';
 import { SHIFT } from './browser.mjs';
 import './clipboard.mjs';
+import './index.mjs';
 import './places.mjs';
 import './reader.mjs';
 import './search.mjs';

@@ -91,6 +91,7 @@ test('the index finds a version of an API', async () => {
     ['share fetch response version 1', 'ShareFetchResponse v1'],
     ['Metadata-4', 'MetadataRequest v4'],
     ['1 12', 'FetchRequest v12'],
+    ['rack_id 11', 'FetchRequest v11'],
     ['12', 'HeartbeatRequest v4'],
   ]) {
     await browser.open(site('index.html'));

@@ -5,7 +5,7 @@ formatTexts('h1, summary h2, .changes :is(summary span, a, b, .kind), .notes th 
 
 const sections = [...document.querySelectorAll('.message')];
 const messages = sections.length ? new Messages(sections) : undefined;
-const search = messages ? new MessageSearch(messages) : new ApiSearch([...document.querySelectorAll('.apis tbody tr')]);
+const search = messages ? new MessageSearch(messages) : new ApiSearch();
 
 const input = document.querySelector('.search input');
 const output = document.querySelector('.search output');

@@ -126,46 +126,79 @@ class MessageSearch {
   }
 }
 
-/** Searches the APIs by key, name, message, field and description. A version may follow each of them. */
+/** Searches the APIs by key, by name, and by the names and descriptions on their pages. */
 class ApiSearch {
   /** The address of the best match. */
   #best;
 
-  constructor(rows) {
-    this.apis = rows.map((row) => {
+  constructor() {
+    // `PageTexts` in page_texts.rs writes the groups.
+    const groups = JSON.parse(document.querySelector('.data').textContent);
+    this.apis = Array.from(document.querySelectorAll('.apis tbody tr'), (row) => {
+      const key = row.querySelector('.key').textContent;
       const link = row.querySelector('th a');
       const name = link.textContent.toLowerCase();
       // The exact names, and the message that each opens.
       const hashes = new Map([
-        [row.dataset.key, ''],
+        [key, ''],
         [name, ''],
         [`${name}request`, '#request'],
         [`${name}response`, '#response'],
       ]);
       const versions = new Map(Array.from(row.querySelectorAll('.versions a'), (to) => [Number(to.textContent), to]));
-      return { row, link, name, hashes, versions, about: row.querySelector('th p').textContent };
+      const about = row.querySelector('th p').textContent;
+      const texts = groups.flatMap(([keys, shared]) => (keys.includes(Number(key)) ? shared : []));
+      // The names of fields and types are the texts of one word.
+      const fields = texts.filter((text) => !text.includes(' '));
+      return { row, key, link, name, hashes, versions, about, fields, texts };
     });
   }
 
-  /** Shows the APIs that match. A number at the end is a version, unless the whole text is a key. */
+  /** Shows the APIs that match, the best ones first. */
   find(text) {
-    const isKey = this.apis.some(({ row }) => row.dataset.key === text);
-    const [, words = text, version] = (!isKey && /^(.*?)[\s_-]*(?:v|version)? ?(\d+)$/i.exec(text)) || [];
-    const query = new Query(words);
-    const linkOf = (api) => (version ? api.versions.get(Number(version)) : api.link);
-    const ranks = [
-      ({ hashes }) => hashes.has(query.name),
-      ({ name }) => query.isInWords(`${name}request,${name}response`),
-      ({ row }) => query.isInWords(row.dataset.names),
-      ({ about }) => query.isInWords(about),
-    ];
-    const found = new Set(ranks.flatMap((matches) => this.apis.filter(linkOf).filter(matches)));
+    const found = this.#interpret(text).find((matches) => matches.length) ?? [];
+    const rows = new Set(found.map(({ row }) => row));
+    for (const { row } of this.apis) row.hidden = !rows.has(row);
+    document.querySelector('.apis tbody').prepend(...rows);
     const [best] = found;
-    for (const api of this.apis) api.row.hidden = !found.has(api);
     document.querySelector('.match')?.classList.remove('match');
-    if (best && text) linkOf(best).classList.add('match');
-    this.#best = best && linkOf(best).href + (best.hashes.get(query.name) ?? '');
-    return count(found.size, 'API');
+    if (text) best?.link.classList.add('match');
+    this.#best = best?.address;
+    return count(rows.size, 'API');
+  }
+
+  /**
+   * The matches for each meaning that a text can have, the most likely meaning first. A number may be a key, a version as
+   * in `Fetch 12` and `TopicId 13`, or a part of the text as in `KIP-709`.
+   */
+  #interpret(text) {
+    const byKey = (api) => api.key === text;
+    const byExactName = (api, query) => api.hashes.has(query.name);
+    const byName = (api, query) => query.isInWords(`${api.name}request,${api.name}response`);
+    const byExactField = (api, query) => api.fields.some((field) => keyOf(field) === query.name);
+    const byField = (api, query) => api.fields.some((field) => query.isInWords(field));
+    const byAbout = (api, query) => query.isInWords(api.about);
+    const byText = (api, query) => api.texts.some((other) => query.isInWords(other));
+    const asText = this.#rank([byExactName, byName, byField, byAbout, byText], text);
+    const [, words, version] = /^(.*?)[\s_-]*(?:v|version)? ?(\d+)$/i.exec(text) ?? [];
+    if (!version) return [asText];
+    return [
+      this.#rank([byKey], text),
+      this.#rank([byExactName, byName], words, version),
+      asText,
+      this.#rank([byExactField], words, version),
+    ];
+  }
+
+  /** The matches of each test in turn. They link to the version if one is given, and otherwise to the newest. */
+  #rank(tests, text, version) {
+    const query = new Query(text);
+    const linkOf = (api) => (version ? api.versions.get(Number(version)) : api.link);
+    const apis = tests.flatMap((test) => this.apis.filter((api) => linkOf(api) && test(api, query)));
+    return apis.map((api) => {
+      const link = linkOf(api);
+      return { row: api.row, link, address: link.href + (api.hashes.get(query.name) ?? '') };
+    });
   }
 
   /** Opens the best match. */
