@@ -29,9 +29,9 @@ fn fill(client: &Client, values: &[&str]) {
 fn all_clients_fit_into_a_struct_that_is_sent_to_another_thread() {
     fn is_send<T: Send + 'static>() {}
     fn is_shareable<T: Clone + Send + Sync + 'static>() {}
-    is_send::<(Producer<Std>, Consumer<Std>, GroupConsumer<Std>, ShareConsumer<Std>, Pipeline<Std>)>();
+    is_send::<(Producer, Consumer<Std>, GroupConsumer<Std>, ShareConsumer<Std>, Pipeline<Std>)>();
     is_send::<(Consumer<Tokio>, GroupConsumer<Tokio>, ShareConsumer<Tokio>, Pipeline<Tokio>)>();
-    is_shareable::<(Client, Client<Tokio>, ClientError, Outbox<Std>, Outbox<Tokio>, SharedProducer<Tokio>)>();
+    is_shareable::<(Client, Client<Tokio>, ClientError, Outbox<Std>, Outbox<Tokio>, SharedProducer)>();
 }
 
 #[test]

@@ -7,7 +7,7 @@ use super::tokens::client_with_tokens;
 use crate::adapters::TOPIC;
 use client_simulation::model::{TOKEN, Topic};
 use client_simulation::trace::{self, take_client_log};
-use kafka_view_client::owned::{Producer, Std};
+use kafka_view_client::owned::Producer;
 use kafka_view_client::producer::{Flushed, Record};
 use kafka_view_client::{Client, Sasl};
 use log::Level;
@@ -24,7 +24,7 @@ fn lingering(broker: &TcpBroker) -> Client {
     })
 }
 
-fn queue(producer: &mut Producer<Std>, count: usize) {
+fn queue(producer: &mut Producer, count: usize) {
     for _ in 0..count {
         producer.try_send(&Record::new(TOPIC, b"value").partition(0)).unwrap();
     }
@@ -40,7 +40,7 @@ fn assert_loss_is_logged(count: usize) -> String {
 }
 
 /// A producer whose `flush_timeout` has just given up on three records. Their partition has its leader back.
-fn after_a_flush_in_vain(broker: &TcpBroker) -> Producer<Std> {
+fn after_a_flush_in_vain(broker: &TcpBroker) -> Producer {
     broker.cluster().elect(0, -1, 0, 0);
     let mut producer = lingering(broker).producer().unwrap();
     queue(&mut producer, 3);
@@ -50,7 +50,7 @@ fn after_a_flush_in_vain(broker: &TcpBroker) -> Producer<Std> {
 }
 
 /// Drops the producer that `prepare` returns. Starts over with a new broker if a busy machine has used up the time of the drop.
-fn drop_in_time(prepare: impl Fn(&TcpBroker) -> Producer<Std>) -> TcpBroker {
+fn drop_in_time(prepare: impl Fn(&TcpBroker) -> Producer) -> TcpBroker {
     let deadline = Deadline::start();
     loop {
         let broker = TcpBroker::start();

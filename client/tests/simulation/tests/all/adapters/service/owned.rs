@@ -84,7 +84,7 @@ fn undelivered(result: Result<(), ClientError>) -> (usize, usize) {
 #[tokio::test]
 async fn a_struct_holds_clients_that_outlive_their_settings_and_move_to_a_task() {
     struct Service {
-        producer: SharedProducer<Tokio>,
+        producer: SharedProducer,
         consumer: Consumer<Tokio>,
     }
     let cluster = shared(2);

@@ -7,7 +7,7 @@ use super::tokens::client_with_tokens;
 use crate::adapters::TOPIC;
 use client_simulation::model::{TOKEN, Topic};
 use kafka_view::{ApiKey, ErrorCode};
-use kafka_view_client::owned::{Producer, Std};
+use kafka_view_client::owned::Producer;
 use kafka_view_client::producer::{Outcome, Record};
 use kafka_view_client::{AuthError, Error, Sasl};
 use std::cell::RefCell;
@@ -183,7 +183,7 @@ fn an_error_that_lasts_is_returned_and_the_machine_has_its_details() {
 }
 
 /// A producer whose thread has stored a record after its token source has panicked once.
-fn after_a_panic_on_the_thread(broker: &TcpBroker) -> Producer<Std> {
+fn after_a_panic_on_the_thread(broker: &TcpBroker) -> Producer {
     let has_panicked = AtomicBool::new(false);
     let client = client_with_tokens(broker, move || {
         assert!(has_panicked.swap(true, SeqCst), "no token");
