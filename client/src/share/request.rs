@@ -234,6 +234,9 @@ impl ShareRequestSender<'_, '_> {
 
     /// How long the broker may wait for records.
     fn long_poll_ms(&self, selection: &PartitionSelection) -> u32 {
+        if turns::needs_first_turn(self.sessions, self.socket) {
+            return turns::FIRST_TURN_WAIT_MS;
+        }
         let max_wait_ms = self.sessions.config().max_wait_ms;
         // A long poll would delay the partitions that were left out of the request, or the sessions that wait for their turn.
         if selection.is_partial() || self.sessions.sockets[self.socket].has_turn || max_wait_ms == 0 {

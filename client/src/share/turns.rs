@@ -2,8 +2,11 @@
 //!
 //! A fetch acquires at least one record, so one fetch from each broker can be too much for the application.
 //!
-//! Only a session whose previous fetch has supplied records gets a *turn*, and it does not long poll then. So an idle broker holds
-//! up no job.
+//! A session whose previous fetch has supplied records gets a *turn*, and it does not long poll then. An idle broker is polled
+//! without a turn, so it holds up no job.
+//!
+//! With `max_records` 1, the application may close after any job, so a session's first fetch is a turn too. Other limits have no such
+//! *first turn*, because each idle broker would delay the first job.
 
 use super::application::ApplicationState;
 use super::session::ShareRequestKind;
@@ -11,9 +14,19 @@ use super::sessions::ShareSessions;
 use crate::cluster::Brokers;
 use crate::slot::SocketSlot;
 
+/// How long a first turn waits for records. Kafka loads a partition's state when the group first fetches from it, so a fetch that does
+/// not wait can miss a backlog.
+pub(super) const FIRST_TURN_WAIT_MS: u32 = 100;
+
 /// Whether the next fetch of the session on this socket is a turn.
 pub(super) fn needs_turn(sessions: &ShareSessions<'_>, app: &ApplicationState, socket: SocketSlot) -> bool {
-    sessions.flow(socket).window.has_supplied_record() && wants_few_records(sessions, app)
+    let has_supplied_record = sessions.flow(socket).window.has_supplied_record();
+    needs_first_turn(sessions, socket) || (has_supplied_record && wants_few_records(sessions, app))
+}
+
+/// Whether the next fetch of the session on this socket is its first turn.
+pub(super) fn needs_first_turn(sessions: &ShareSessions<'_>, socket: SocketSlot) -> bool {
+    wants_single_records(sessions) && !sessions.sockets[socket].has_sent_request()
 }
 
 /// Whether a session may acquire records only after another session's response.
@@ -32,5 +45,11 @@ fn is_turn_taken(brokers: &Brokers<'_>, sessions: &ShareSessions<'_>) -> bool {
 }
 
 fn wants_few_records(sessions: &ShareSessions<'_>, app: &ApplicationState) -> bool {
-    app.slowdown.is_active() || app.would_exceed_prefetch_limit(sessions.open_session_count())
+    wants_single_records(sessions)
+        || app.slowdown.is_active()
+        || app.would_exceed_prefetch_limit(sessions.open_session_count())
+}
+
+fn wants_single_records(sessions: &ShareSessions<'_>) -> bool {
+    sessions.config().max_records == 1
 }

@@ -28,6 +28,7 @@ mod scale;
 mod share;
 mod share_pace;
 mod share_start;
+mod share_turns;
 mod split;
 mod streaming;
 mod transactions;

@@ -250,3 +250,33 @@ fn fail_until_a_fifth_delivery(topic: &'static str, good_jobs: u32) -> [u32; 6] 
     }
     jobs_by_delivery
 }
+
+/// A worker that asked all three leaders at once would use up a delivery of two jobs that it never runs.
+#[test]
+#[ignore = "needs Kafka 4: tests/kafka/run client"]
+fn workers_that_close_after_one_job_lose_none_if_max_records_is_1() {
+    const JOBS: u32 = 30;
+    let topic = create_with_group("one-job");
+    let mut producer = producer(tcp(), config(Plain), |_| ());
+    // Each job has a batch of its own, because Kafka 4.1 acquires whole batches.
+    for job in 0..JOBS {
+        let value = job.to_string();
+        producer.send_record(&Record::new(topic, value.as_bytes()).partition(job as i32 % 3)).unwrap();
+        producer.flush().unwrap();
+    }
+    let patience = Duration::from_millis(PATIENCE_MS);
+    let client = Client::new(config(Plain).bootstrap).grace_period(patience);
+    let client = client.configure_share(|config| config.max_records = 1);
+    let mut done = Vec::new();
+    for _ in 0..JOBS {
+        let mut worker = client.share_consumer(topic, &[topic]).unwrap();
+        let job = worker.recv_timeout(patience).unwrap();
+        let job = job.unwrap_or_else(|| panic!("Kafka has archived jobs that no worker saw; these ran: {done:?}"));
+        let receipt = job.receipt;
+        done.push(number(job.value));
+        worker.accept(receipt).unwrap();
+        worker.close().unwrap();
+    }
+    done.sort_unstable();
+    assert_eq!(done, Vec::from_iter(0..JOBS));
+}

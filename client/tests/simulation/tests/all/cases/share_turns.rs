@@ -1,0 +1,116 @@
+//! With `max_records` 1, a worker asks one broker at a time, so that it can close after any job.
+
+use super::{requests, world};
+use client_simulation::app::{Fleet, Form, Shift, Workshop};
+use client_simulation::model::Fault;
+use client_simulation::writer::Writer;
+use client_simulation::{App, BOOTSTRAP, World};
+use kafka_view::ApiKey;
+use kafka_view::compression::Codec;
+use kafka_view_client::share::ShareConfig;
+
+const FIRST_TURN_MS: u64 = 100;
+const LATENCY_MS: u64 = 2;
+/// An upper bound for the time that a fetch and its response spend on the link.
+const ROUND_TRIP_MS: u64 = 4 * LATENCY_MS;
+
+fn config(max_records: u32) -> ShareConfig<'static> {
+    let mut config = ShareConfig::new(BOOTSTRAP, "group", &["t"]);
+    config.max_records = max_records;
+    config
+}
+
+/// Three leaders, with this many jobs each.
+fn world_with_jobs(counts: [usize; 3]) -> World {
+    let mut world = world(3);
+    world.network.latency_ms = LATENCY_MS;
+    world.network.max_chunk = usize::MAX;
+    let mut writer = Writer::new(Codec::None);
+    for (partition, count) in counts.into_iter().enumerate() {
+        for _ in 0..count {
+            writer.write_sized(&mut world, partition, 1, 10);
+        }
+    }
+    world
+}
+
+/// The node and time of each ShareFetch.
+fn fetches(world: &World) -> Vec<(i32, u64)> {
+    requests(world, ApiKey::SHARE_FETCH)
+}
+
+/// The times at which the three brokers of an idle topic get their first fetches, in ascending order.
+fn first_fetch_times(config: &ShareConfig<'_>) -> [u64; 3] {
+    let mut world = world_with_jobs([0; 3]);
+    Fleet::with(&mut world, config, 1, 2000, |fleet| fleet.run_for(60_000));
+    let fetches = fetches(&world);
+    let mut times = [0, 1, 2].map(|node| fetches.iter().find(|fetch| fetch.0 == node).unwrap().1);
+    times.sort_unstable();
+    times
+}
+
+#[test]
+fn first_fetches_take_turns_of_100_ms_whatever_max_wait_ms_is() {
+    for max_wait_ms in [0, 500, 5000] {
+        let mut config = config(1);
+        config.max_wait_ms = max_wait_ms;
+        let times = first_fetch_times(&config);
+        for turn_ms in [times[1] - times[0], times[2] - times[1]] {
+            assert!((FIRST_TURN_MS..=FIRST_TURN_MS + ROUND_TRIP_MS).contains(&turn_ms), "{max_wait_ms}: {times:?}");
+        }
+    }
+}
+
+#[test]
+fn first_fetches_take_no_turns_with_a_higher_limit() {
+    for max_records in [2, ShareConfig::ADAPTIVE_MAX_RECORDS] {
+        let times = first_fetch_times(&config(max_records));
+        assert!(times[2] - times[0] < FIRST_TURN_MS, "{max_records}: {times:?}");
+    }
+}
+
+#[test]
+fn workers_that_close_early_acquire_only_the_jobs_that_they_run() {
+    for form in Form::ALL {
+        for jobs_per_worker in [1, 2, 5] {
+            let mut world = world_with_jobs([0; 3]);
+            let mut workshop = Workshop::new(&mut world);
+            workshop.add_jobs(30, 1);
+            while !workshop.is_finished() {
+                workshop.run_worker(form, &config(1), Shift::Jobs(jobs_per_worker));
+            }
+            let delivery_counts = Vec::from_iter(workshop.attempts.take().iter().map(|job| job.delivery_count));
+            assert_eq!(delivery_counts, [1; 30], "{form:?}, {jobs_per_worker} jobs each");
+        }
+    }
+}
+
+#[test]
+fn an_idle_broker_holds_up_jobs_only_for_its_first_turn() {
+    const JOBS: usize = 20;
+    for counts in [[JOBS, 0, 0], [0, JOBS, 0], [0, 0, JOBS]] {
+        Fleet::with(&mut world_with_jobs(counts), &config(1), 1, 2000, |fleet| {
+            fleet.run_until("all jobs have started", |fleet| fleet.jobs.len() == JOBS);
+            let elapsed_ms = fleet.world.now() - fetches(fleet.world)[0].1;
+            let limit_ms = 2 * (FIRST_TURN_MS + ROUND_TRIP_MS) + JOBS as u64 * ROUND_TRIP_MS;
+            assert!(elapsed_ms <= limit_ms, "{counts:?}: {elapsed_ms} ms");
+        });
+    }
+}
+
+#[test]
+fn a_silent_broker_loses_its_first_turn_when_its_connection_stalls() {
+    let config = config(1);
+    // A microcontroller does not notice a stall before the request times out.
+    let silence_ms = if cfg!(kafka_view_small) { config.client.request_timeout_ms.into() } else { 4000 };
+    let mut world = world_with_jobs([5; 3]);
+    world.cluster.faults.script(ApiKey::SHARE_FETCH, [Fault::Silence]);
+    Fleet::with(&mut world, &config, 1, 2000, |fleet| {
+        fleet.run_until("the jobs of two brokers have started", |fleet| fleet.jobs.len() == 10);
+        let fetches = fetches(fleet.world);
+        let turn_ms = fetches[1].1 - fetches[0].1;
+        assert!(turn_ms >= silence_ms, "the turn lasted {turn_ms} ms");
+        let elapsed_ms = fleet.world.now() - fetches[0].1;
+        assert!(elapsed_ms <= FIRST_TURN_MS + silence_ms + 20 * ROUND_TRIP_MS, "the jobs took {elapsed_ms} ms");
+    });
+}
