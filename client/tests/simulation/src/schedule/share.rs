@@ -26,7 +26,7 @@ pub fn run(world: &mut World) {
     config.client = setting::config(world);
     config.client.request_buffer_len = config.client.request_buffer_len.max(448);
     let rng = &mut world.rng;
-    config.max_records = rng.choose(&[2, 10, 500]);
+    config.max_records = rng.choose(&[1, 2, 10, 500]);
     config.max_wait_ms = rng.choose(&[500, 1500]);
     config.max_bytes = rng.choose(&[400, 1 << 20]);
     let (size, codec) = (setting::consumer_size(rng), setting::codec(rng));
