@@ -1,4 +1,4 @@
-//! Runs the Rust blocks of the READMEs and of every page in `docs/` as doctests.
+//! Runs the Rust blocks of the READMEs, the changelog and every page in `docs/` as doctests.
 //!
 //! `tests/repo/docs.rs` fails if a page is missing here.
 
@@ -6,6 +6,9 @@
 
 #[doc = include_str!("../../README.md")]
 mod readme {}
+
+#[doc = include_str!("../../CHANGELOG.md")]
+mod changelog {}
 
 #[doc = include_str!("../../client/README.md")]
 mod client_readme {}
