@@ -20,8 +20,12 @@ pub(super) const FIRST_TURN_WAIT_MS: u32 = 100;
 
 /// Whether the next fetch of the session on this socket is a turn.
 pub(super) fn needs_turn(sessions: &ShareSessions<'_>, app: &ApplicationState, socket: SocketSlot) -> bool {
-    let has_supplied_record = sessions.flow(socket).window.has_supplied_record();
-    needs_first_turn(sessions, socket) || (has_supplied_record && wants_few_records(sessions, app))
+    let window = &sessions.flow(socket).window;
+    if wants_single_records(sessions) {
+        // The one offset of a fetch can be a transaction marker, and more records can follow it.
+        return needs_first_turn(sessions, socket) || window.has_supplied_offset();
+    }
+    window.has_supplied_record() && wants_few_records(sessions, app)
 }
 
 /// Whether the next fetch of the session on this socket is its first turn.

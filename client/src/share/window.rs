@@ -63,6 +63,11 @@ impl AcquisitionWindow {
         self.offset_count > self.gap_count
     }
 
+    /// Whether the latest request has got a response with an offset, even if that had no record.
+    pub fn has_supplied_offset(&self) -> bool {
+        self.offset_count > 0
+    }
+
     /// How many offsets the responses have covered since the latest one with a record.
     pub fn gap_run(&self) -> u32 {
         if self.has_supplied_record() { 0 } else { self.earlier_gap_run.saturating_add(self.offset_count) }

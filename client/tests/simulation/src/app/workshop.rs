@@ -117,6 +117,16 @@ impl<'w> Workshop<'w> {
         }
     }
 
+    /// Writes jobs to the partitions in turn, each in a transaction of its own. So every other offset is a marker.
+    pub fn add_transactional_jobs(&mut self, jobs: usize) {
+        let world = self.world.get_mut();
+        for job in 0..jobs {
+            let partition = job % world.cluster.partitions.len();
+            self.writer.write_sized_in_transaction(world, partition, 1, JOB_LEN, false);
+            self.writer.end_transaction(world, partition, 1);
+        }
+    }
+
     pub fn now(&self) -> u64 {
         self.world.borrow().now()
     }

@@ -85,6 +85,23 @@ fn workers_that_close_early_acquire_only_the_jobs_that_they_run() {
     }
 }
 
+/// A broker that has supplied only a marker is not idle.
+#[test]
+fn a_transaction_marker_does_not_end_a_brokers_turns() {
+    for form in Form::ALL {
+        for jobs_per_worker in [1, 2, 5] {
+            let mut world = world_with_jobs([0; 3]);
+            let mut workshop = Workshop::new(&mut world);
+            workshop.add_transactional_jobs(30);
+            for _ in 0..30 / jobs_per_worker {
+                workshop.run_worker(form, &config(1), Shift::Jobs(jobs_per_worker));
+            }
+            let delivery_counts = Vec::from_iter(workshop.attempts.take().iter().map(|job| job.delivery_count));
+            assert_eq!(delivery_counts, [1; 30], "{form:?}, {jobs_per_worker} jobs each");
+        }
+    }
+}
+
 #[test]
 fn an_idle_broker_holds_up_jobs_only_for_its_first_turn() {
     const JOBS: usize = 20;
