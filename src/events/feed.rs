@@ -10,8 +10,8 @@ const MIN_COPY_LEN: usize = 256;
 
 /// A piece of a message, and the window with the unread bytes of earlier pieces.
 ///
-/// While the window has unread bytes, the reader reads there. Otherwise, it reads the piece. It never sees more of the piece at once than
-/// the window could hold, so whether an item fits does not depend on where the pieces end.
+/// While the window has unread bytes, the reader reads there. Otherwise, it reads the piece. No item may be larger than the window, so
+/// whether an item fits does not depend on where the pieces end. Content and runs of short records may span the whole piece.
 pub(crate) struct Feed<'f, 'w> {
     window: &'f mut Window<'w>,
     piece: &'f [u8],

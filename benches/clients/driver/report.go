@@ -126,7 +126,7 @@ func (t table) print(results []result, clients []string) {
 		}
 	}
 	marks := t.extremes(ratios)
-	fmt.Printf("\n### %s\n\n| row | %s | %s |\n", t.title, strings.Join(clients, " | "), t.ratio)
+	fmt.Printf("\n### %s\n\n| workload | %s | %s |\n", t.title, strings.Join(clients, " | "), t.ratio)
 	fmt.Printf("|---|%s\n", strings.Repeat("--:|", len(clients)+1))
 	for _, r := range results {
 		fmt.Printf("| `%s` |", r.name())

@@ -83,4 +83,4 @@ impl AddAssign for JobCounts {
     }
 }
 
-show!(JobCounts, |counts| { acquired, accepted, released, rejected, in_doubt: counts.in_doubt(), missed_messages });
+show!(JobCounts, |counts| { acquired, acknowledged, accepted, released, rejected, in_doubt: counts.in_doubt(), missed_messages });

@@ -219,6 +219,18 @@ impl Transcript {
         self.events.push(event);
     }
 
+    /// Adds an event. After some records, it skips the rest of their batch or their field.
+    fn add_and_skip(&mut self, events: &mut ChunkedEvents<Produce>, next: Next<'_, EventOf<'_, Produce>>) {
+        self.add(Ok(next));
+        if let Next::Records(Ok(BatchEvent::Record(_))) = next {
+            match self.content.len() % 100 {
+                1 => events.skip(),
+                2 => events.skip_batch(),
+                _ => {}
+            }
+        }
+    }
+
     fn count(&self, pattern: &str) -> usize {
         self.events.iter().filter(|event| event.contains(pattern)).count()
     }
@@ -240,7 +252,7 @@ fn by_next(mut events: ChunkedEvents<Produce>, mut body: &[u8], window_len: usiz
                 transcript.add(last);
                 return transcript;
             }
-            next => transcript.add(next),
+            Ok(next) => transcript.add_and_skip(&mut events, next),
         }
     }
 }
@@ -253,7 +265,8 @@ fn by_feed(mut events: ChunkedEvents<Produce>, mut body: &[u8], window_len: usiz
     let most = [3, 70, 700, 100_000][rng.below(4)];
     while !body.is_empty() {
         let piece = body.split_off(..body.len().min(rng.below(most))).unwrap();
-        if let Err(error) = events.feed_with(piece, &mut window, &mut decompressor, |_, next| transcript.add(Ok(next)))
+        if let Err(error) = events
+            .feed_with(piece, &mut window, &mut decompressor, |events, next| transcript.add_and_skip(events, next))
         {
             transcript.add(Err(error));
         }
