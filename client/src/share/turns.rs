@@ -14,8 +14,8 @@ use super::sessions::ShareSessions;
 use crate::cluster::Brokers;
 use crate::slot::SocketSlot;
 
-/// How long a first turn waits for records. Kafka loads a partition's state when the group first fetches from it, so a fetch that does
-/// not wait can miss a backlog.
+/// How long a first turn waits for records. A broker loads a partition's state for the group's first session, and drops it with the
+/// last one. So a fetch that does not wait can miss a backlog.
 pub(super) const FIRST_TURN_WAIT_MS: u32 = 100;
 
 /// Whether the next fetch of the session on this socket is a turn.
