@@ -5,6 +5,7 @@ use super::{advertise, request, response, share_fetch_request, share_fetch_respo
 use kafka_view::compression::{Codec, Decompressor};
 use kafka_view::events::{ChunkedEvents, EventOf, Next};
 use kafka_view::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
+use kafka_view::messages::find_coordinator::{Coordinator, FindCoordinatorRequest, FindCoordinatorResponse};
 use kafka_view::messages::heartbeat::HeartbeatRequest;
 use kafka_view::messages::produce::{PartitionProduceData, ProduceRequest, ProduceRequestView, TopicProduceData};
 use kafka_view::messages::sasl_authenticate::{SaslAuthenticateRequest, SaslAuthenticateResponse};
@@ -79,6 +80,23 @@ fn an_empty_body_is_one_empty_piece() {
     let asked = request(&ApiVersionsRequest::default(), 0);
     let answer = response(&ApiVersionsResponse::default(), 0);
     assert_eq!(calls(&[(&asked, &answer)]), ["Request ApiVersions Ok(0)", "0", "Response ApiVersions Ok(6)", "6"]);
+}
+
+#[test]
+fn a_tap_gets_the_trailing_bytes_that_padding_replaces() {
+    let coordinators = [Coordinator { node_id: 1, host: "broker".into(), ..Default::default() }; 30];
+    let mut answer =
+        response(&FindCoordinatorResponse { coordinators: (&coordinators).into(), ..Default::default() }, 4);
+    answer.extend([0xee; 1000]);
+    let len = answer.len() as u32 - 4;
+    answer[..4].copy_from_slice(&len.to_be_bytes());
+    let log = RefCell::default();
+    let mut memory = Memory::<64, 256, 0>::with_sizes();
+    let mut slot = Slot::of(Relay::with_taps(&mut memory, advertise as Advertise, (), Calls(&log)));
+    slot.request(&request(&FindCoordinatorRequest::default(), 4));
+    assert!(!slot.respond(&answer).ends_with(&[0xee]));
+    let shown: usize = log.take().iter().filter_map(|call| call.parse::<usize>().ok()).sum();
+    assert_eq!(shown, answer.len() - 9);
 }
 
 #[test]

@@ -16,6 +16,8 @@ pub struct Passed {
     pub reports: Vec<Observed>,
     pub counts: Vec<Counted>,
     pub tapped: Tapped,
+    /// Whether the tap got a piece after the last `Send`.
+    pub has_late_piece: bool,
 }
 
 pub struct Pipe {
@@ -72,6 +74,7 @@ impl Pipe {
 
     /// Does what the step asks for.
     pub fn follow(&mut self, step: &Step, half: &mut dyn Half, coverage: &mut Coverage) {
+        let observed = (self.current.reports.len(), self.current.counts.len());
         let has_calls = self.collect();
         let handed_back = mem::take(&mut self.handed_back);
         let is_repeated = !handed_back.is_empty();
@@ -89,7 +92,9 @@ impl Pipe {
                 coverage.add_if(is_repeated && !self.handed_back.is_empty(), Situation::RepeatedHandBack);
             }
             Step::Flush => {
-                assert!(!has_calls, "a tap runs after the end of its message");
+                let now_observed = (self.current.reports.len(), self.current.counts.len());
+                assert_eq!(now_observed, observed, "a report comes after the end of its message");
+                self.current.has_late_piece = has_calls;
                 self.passed.push(mem::take(&mut self.current));
             }
             Step::Wait | Step::Closed => {}

@@ -48,6 +48,7 @@ fn check_taps(connection: &Connection, outcome: &Outcome, coverage: &mut Coverag
 
 fn check_request(exchange: &Exchange, passed: &Passed, setup: &Setup, coverage: &mut Coverage) {
     assert_eq!(passed.frame, frames::request(exchange));
+    assert!(!passed.has_late_piece);
     let Some(size) = setup.request_observer else { return };
     let (reports, miss) = split_miss(exchange, exchange.group_id.as_deref(), &passed.reports);
     let Some(batches) = expected::batches(exchange) else {
@@ -71,6 +72,9 @@ fn check_request(exchange: &Exchange, passed: &Passed, setup: &Setup, coverage: 
 }
 
 fn check_response(exchange: &Exchange, passed: &Passed, setup: &Setup, coverage: &mut Coverage) {
+    // Padding replaces the bytes after the body, and a tap gets those while the relay drops them.
+    let may_be_padded = matches!(exchange.api_key, ApiKey::METADATA | ApiKey::FIND_COORDINATOR);
+    assert!(!passed.has_late_piece || may_be_padded && passed.frame != exchange.response.as_ref().unwrap().frame);
     if let Some((prefix, content)) = passed.frame.split_first_chunk() {
         assert_eq!(u32::from_be_bytes(*prefix) as usize, content.len());
     }
