@@ -31,7 +31,7 @@ pub struct ShareConfig<'a> {
     /// take, and to the delivery counts. A job is your work on one record. With ShareFetch 1, a broker can exceed the limit by many batches. Default: 64 on
     /// microcontrollers, and [`ADAPTIVE_MAX_RECORDS`](Self::ADAPTIVE_MAX_RECORDS) on hosts. Every other value is a fixed limit.
     ///
-    /// Set it to 1 for workers that close after a few jobs. The consumer then asks the brokers that have records one at a time, and
+    /// Set it to 1 for workers that close after a few jobs. The consumer then asks the brokers for records one at a time, and
     /// gets one record per round trip. Its first fetch from each broker waits up to 100 ms, whatever `max_wait_ms` is.
     pub max_records: u32,
     /// How long a broker waits for a record. Acknowledgements and closing can wait that long. While no record is locked, any

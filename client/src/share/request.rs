@@ -10,7 +10,7 @@
 use super::acks::MAX_ACK_RANGES;
 use super::acquisition::{AcquisitionBudget, AcquisitionLimits, max_buffered_bytes, response_memory_len};
 use super::application::ApplicationState;
-use super::idle_poll::{self, NO_RECORDS};
+use super::idle_poll::{self, IdleWait, NO_RECORDS};
 use super::locks::LockState;
 use super::next_request;
 use super::response_shape::ResponseShape;
@@ -44,7 +44,7 @@ const MAX_BATCH_SIZE_IN_VERSION_1: u32 = 8;
 pub(super) const MIN_REQUEST_LEN: usize =
     REQUEST_OVERHEAD_LEN + SHARE_FETCH_PARTITION_LEN + MAX_ACK_RANGES * ACK_RANGE_LEN;
 
-/// Sends the next request of the session on a socket, if it needs one and has none in flight. An idle poll in flight is
+/// Sends the next request of the session on a socket, if it needs one and has none in flight. A long idle poll in flight is
 /// interrupted if the consumer is closing, or has updates for the broker.
 pub(super) fn send_next_session_request<'m>(
     brokers: &mut Brokers<'m>,
@@ -54,7 +54,7 @@ pub(super) fn send_next_session_request<'m>(
     socket: SocketSlot,
 ) {
     let session = &sessions.sockets[socket];
-    if session.idle_poll_state().is_some() && (app.is_closing() || has_updates_for_broker(brokers, sessions, socket)) {
+    if session.idle_poll_state().is_some() && (app.is_closing() || sessions.has_updates_for_broker(brokers, socket)) {
         brokers.sockets.interrupt_idle_poll(socket);
     }
     let Some(connection) = session.connection() else { return };
@@ -86,14 +86,16 @@ impl ShareRequestSender<'_, '_> {
             kind = self.kind_if_partitions_do_not_fit(&selection);
             selection = self.select_partitions(kind);
         }
-        let idle_wait_ms = if kind == ShareRequestKind::Acquire { self.idle_wait_ms() } else { None };
-        if idle_wait_ms.is_some() {
+        let idle_wait = if kind == ShareRequestKind::Acquire {
+            idle_poll::wait_if_idle(self.brokers, self.sessions, self.app, self.socket)
+        } else {
+            None
+        };
+        if idle_wait.is_some() {
             kind = ShareRequestKind::IdlePoll(IdlePollState::Sent);
         }
         let sent_request = match kind {
-            ShareRequestKind::Acquire | ShareRequestKind::IdlePoll(_) => {
-                self.send_share_fetch(&selection, idle_wait_ms)
-            }
+            ShareRequestKind::Acquire | ShareRequestKind::IdlePoll(_) => self.send_share_fetch(&selection, idle_wait),
             ShareRequestKind::Acknowledge | ShareRequestKind::Close => self.send_share_acknowledge(&selection, kind),
             ShareRequestKind::Refetch => self.send_refetch(&selection),
         };
@@ -166,12 +168,6 @@ impl ShareRequestSender<'_, '_> {
             }
         }
         kind
-    }
-
-    /// The wait of an idle poll, if the next ShareFetch can be one.
-    fn idle_wait_ms(&self) -> Option<u32> {
-        let wait_ms = idle_poll::max_wait_ms_if_idle(self.brokers, self.sessions, self.socket)?;
-        if has_updates_for_broker(self.brokers, self.sessions, self.socket) { None } else { Some(wait_ms) }
     }
 
     /// The byte limit of a response that should fit into the record buffer.
@@ -262,14 +258,19 @@ impl ShareRequestSender<'_, '_> {
         self.sessions.sockets[self.socket].has_more_partitions_to_add = adds_partitions && selection.is_partial();
     }
 
-    /// Sends a ShareFetch that acquires records, or an idle poll if `idle_wait_ms` is set. The request also carries
+    /// Sends a ShareFetch that acquires records, or an idle poll if `idle_wait` is set. The request also carries
     /// acknowledgements, and adds or removes partitions of the session.
     #[inline(never)]
-    fn send_share_fetch(&mut self, selection: &PartitionSelection, idle_wait_ms: Option<u32>) -> Option<SentRequest> {
+    fn send_share_fetch(&mut self, selection: &PartitionSelection, idle_wait: Option<IdleWait>) -> Option<SentRequest> {
         let sender = RequestSender::for_api(&mut self.brokers.sockets, self.socket, ApiKey::SHARE_FETCH, 1..=2)?;
-        let is_idle_poll = idle_wait_ms.is_some();
+        let is_idle_poll = idle_wait.is_some();
+        let long_idle_wait_ms = match idle_wait {
+            Some(IdleWait::Long { ms }) => Some(ms),
+            Some(IdleWait::Short) | None => None,
+        };
         // This reads the counts of the previous response, which choosing the limits resets.
-        self.sessions.sockets[self.socket].has_turn = turns::needs_turn(self.sessions, self.app, self.socket);
+        self.sessions.sockets[self.socket].has_turn =
+            !is_idle_poll && turns::needs_turn(self.brokers, self.sessions, self.app, self.socket);
         let limits = if is_idle_poll {
             AcquisitionLimits::with_strict_record_limit(1, self.max_buffered_bytes())
         } else {
@@ -327,7 +328,7 @@ impl ShareRequestSender<'_, '_> {
             group_id: Some(config.group.into()),
             member_id: Some(self.member_id),
             share_session_epoch,
-            max_wait_ms: saturating_i32(idle_wait_ms.unwrap_or(max_wait_ms)),
+            max_wait_ms: saturating_i32(long_idle_wait_ms.unwrap_or(max_wait_ms)),
             min_bytes: 1,
             max_bytes: saturating_i32(limits.bytes),
             max_records: if is_idle_poll { NO_RECORDS } else { saturating_i32(limits.records) },
@@ -338,7 +339,7 @@ impl ShareRequestSender<'_, '_> {
             ..Default::default()
         };
         let sent_request = sender.send(&mut self.brokers.sockets, &UncheckedPartitions(&request), max_wait_ms)?;
-        if is_idle_poll {
+        if long_idle_wait_ms.is_some() {
             sent_request.mark_as_idle_poll(&mut self.brokers.sockets);
         }
         Some(sent_request)
@@ -417,14 +418,4 @@ impl ShareRequestSender<'_, '_> {
         };
         self.sessions.fetcher.send_fetch(self.brokers, self.socket, selection, &limits)
     }
-}
-
-/// Whether the session on a socket has acknowledgements to send, or partitions to add or remove.
-#[inline(never)]
-fn has_updates_for_broker(brokers: &Brokers<'_>, sessions: &ShareSessions<'_>, socket: SocketSlot) -> bool {
-    sessions.partitions.active_slots().any(|slot| {
-        let partition = &sessions.partitions[slot];
-        partition.is_attached_to(socket)
-            && (partition.acks.has_queued() || sessions.needs_session_add_or_forget(brokers, slot))
-    })
 }

@@ -22,7 +22,7 @@ pub(super) struct ShareSession {
     pub is_awaiting_whole_batches: bool,
     /// Whether the latest ShareFetch added partitions to the session, and had no room for all of them.
     pub has_more_partitions_to_add: bool,
-    /// How long the broker may wait for records for the latest ShareFetch, unless that is an idle poll.
+    /// How long the broker may wait for records for the latest ShareFetch, unless that is a long idle poll.
     pub wait_ms: u32,
     /// Whether the latest ShareFetch is a [turn](super::turns).
     pub has_turn: bool,

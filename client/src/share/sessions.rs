@@ -487,16 +487,30 @@ impl ShareSessions<'_> {
         active.saturating_add(self.sockets[socket].inactive_partition_count())
     }
 
-    /// Whether the broker on a socket supports idle polls. They need ShareFetch 2, as renewals do.
+    /// Whether the session on a socket has acknowledgements to send, or partitions to add or remove.
+    #[inline(never)]
+    pub fn has_updates_for_broker(&self, brokers: &Brokers<'_>, socket: SocketSlot) -> bool {
+        self.partitions.active_slots().any(|slot| {
+            let partition = &self.partitions[slot];
+            partition.is_attached_to(socket)
+                && (partition.acks.has_queued() || self.needs_session_add_or_forget(brokers, slot))
+        })
+    }
+
+    /// Whether the broker on a socket supports long idle polls. They need ShareFetch 2, as renewals do.
     ///
-    /// The consumer interrupts an idle poll by closing its connection. With ShareFetch 1, a broker that notices the disconnect
+    /// The consumer interrupts such a poll by closing its connection. With ShareFetch 1, a broker that notices the disconnect
     /// late could close the member's next session.
-    pub fn supports_idle_polls(&self, socket: SocketSlot) -> bool {
+    pub fn supports_long_idle_polls(&self, socket: SocketSlot) -> bool {
         self.sockets[socket].can_renew_locks() && !self.are_idle_polls_disabled
     }
 
+    pub fn are_idle_polls_disabled(&self) -> bool {
+        self.are_idle_polls_disabled
+    }
+
     pub fn disable_idle_polls(&mut self) {
-        info!("the broker cannot wait for records without acquiring them, so idle_wait_ms is not used");
+        info!("the broker cannot wait for records without acquiring them, so the consumer sends no idle polls");
         self.are_idle_polls_disabled = true;
     }
 

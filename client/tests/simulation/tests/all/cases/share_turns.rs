@@ -2,7 +2,7 @@
 
 use super::{requests, world};
 use client_simulation::app::{Fleet, Form, Shift, Workshop};
-use client_simulation::model::Fault;
+use client_simulation::model::{Fault, NegativeMaxRecords, Profile};
 use client_simulation::writer::Writer;
 use client_simulation::{App, BOOTSTRAP, World};
 use kafka_view::ApiKey;
@@ -103,7 +103,7 @@ fn a_transaction_marker_does_not_end_a_brokers_turns() {
 }
 
 #[test]
-fn an_idle_broker_holds_up_jobs_only_for_its_first_turn() {
+fn only_the_first_wait_at_an_idle_broker_holds_up_jobs() {
     const JOBS: usize = 20;
     for counts in [[JOBS, 0, 0], [0, JOBS, 0], [0, 0, JOBS]] {
         Fleet::with(&mut world_with_jobs(counts), &config(1), 1, 2000, |fleet| {
@@ -129,5 +129,61 @@ fn a_silent_broker_loses_its_first_turn_when_its_connection_stalls() {
         assert!(turn_ms >= silence_ms, "the turn lasted {turn_ms} ms");
         let elapsed_ms = fleet.world.now() - fetches[0].1;
         assert!(elapsed_ms <= FIRST_TURN_MS + silence_ms + 20 * ROUND_TRIP_MS, "the jobs took {elapsed_ms} ms");
+    });
+}
+
+/// A job that another broker had acquired for the worker would lose a delivery if the worker closed after its first job.
+#[test]
+fn a_waiting_worker_acquires_one_job_if_several_arrive_at_once() {
+    for profile in [Profile::Current, Profile::EarlyShareGroups] {
+        for (max_wait_ms, idle_ms) in [(0, 1000), (500, 1000), (500, 1300), (500, 30_000), (5000, 30_000)] {
+            let mut config = config(1);
+            config.max_wait_ms = max_wait_ms;
+            let mut world = world_with_jobs([0; 3]);
+            world.cluster.profile = profile;
+            Fleet::with(&mut world, &config, 1, 2000, |fleet| {
+                let case = format!("{profile:?}, max_wait_ms {max_wait_ms}, idle for {idle_ms} ms");
+                fleet.job_ms = vec![1000];
+                fleet.run_for(idle_ms);
+                fleet.world.cluster.idle_session_acquisitions.clear();
+                let mut writer = Writer::new(Codec::None);
+                for partition in 0..3 {
+                    writer.write_sized(fleet.world, partition, 1, 10);
+                }
+                fleet.run_for(3 * ROUND_TRIP_MS);
+                assert_eq!(fleet.jobs.len(), 1, "{case}: the first job is late");
+                fleet.run_for(900);
+                assert_eq!(fleet.world.cluster.idle_session_acquisitions.len(), 1, "{case}");
+                fleet.finish();
+                assert_eq!(Vec::from_iter(fleet.jobs.iter().map(|job| job.2)), [1; 3], "{case}");
+            });
+        }
+    }
+}
+
+#[test]
+fn an_idle_worker_sends_as_few_fetches_as_one_with_a_higher_limit() {
+    let fetches_per_minute = |max_records| {
+        let mut world = world_with_jobs([0; 3]);
+        Fleet::with(&mut world, &config(max_records), 1, 2000, |fleet| fleet.run_for(90_000));
+        fetches(&world).iter().filter(|fetch| fetch.1 >= 30_000).count()
+    };
+    assert_eq!(fetches_per_minute(1), fetches_per_minute(2));
+}
+
+#[test]
+fn a_broker_that_refuses_idle_polls_gets_one_fetch_per_wait_and_supplies_its_jobs() {
+    let mut world = world_with_jobs([0; 3]);
+    world.cluster.negative_max_records = NegativeMaxRecords::Refused;
+    Fleet::with(&mut world, &config(1), 1, 2000, |fleet| {
+        fleet.run_for(5000);
+        let before = fetches(fleet.world).len();
+        fleet.run_for(10_000);
+        let count = fetches(fleet.world).len() - before;
+        assert!((55..=60).contains(&count), "{count} fetches");
+        Writer::new(Codec::None).write_sized(fleet.world, 1, 1, 10);
+        fleet.run_for(ROUND_TRIP_MS);
+        assert_eq!(fleet.jobs, [(1, 0, 1)]);
+        assert!(fleet.errors.is_empty(), "{:?}", fleet.errors);
     });
 }

@@ -280,3 +280,39 @@ fn workers_that_close_after_one_job_lose_none_if_max_records_is_1() {
     done.sort_unstable();
     assert_eq!(done, Vec::from_iter(0..JOBS));
 }
+
+/// A worker whose polls acquired records would use up a delivery of the jobs that arrive while it runs its own.
+#[test]
+#[ignore = "needs Kafka 4: tests/kafka/run client"]
+fn a_waiting_worker_acquires_only_the_job_that_it_runs_if_max_records_is_1() {
+    let topic = create_with_group("waiting");
+    let mut producer = producer(tcp(), config(Plain), |_| ());
+    let mut send_to_each_partition = || {
+        for partition in 0..3 {
+            producer.send_record(&Record::new(topic, b"job").partition(partition)).unwrap();
+        }
+        producer.flush().unwrap();
+    };
+    let patience = Duration::from_millis(PATIENCE_MS);
+    let client = Client::new(config(Plain).bootstrap).grace_period(patience);
+    let client = client.configure_share(|config| config.max_records = 1);
+    let mut delivery_counts = Vec::new();
+    for job_count in [4, 1, 1] {
+        let mut worker = client.share_consumer(topic, &[topic]).unwrap();
+        for job in 0..job_count {
+            // The first three jobs open the first worker's sessions. It then finds all brokers idle.
+            if job == 3 {
+                assert!(worker.recv_timeout(Duration::from_millis(1200)).unwrap().is_none());
+            }
+            if job == 3 || delivery_counts.is_empty() {
+                send_to_each_partition();
+            }
+            let job = worker.recv_timeout(patience).unwrap().expect("a job is missing");
+            let receipt = job.receipt;
+            delivery_counts.push(job.delivery_count);
+            worker.accept(receipt).unwrap();
+        }
+        worker.close().unwrap();
+    }
+    assert_eq!(delivery_counts, [1; 6]);
+}
