@@ -1,7 +1,7 @@
 //! With `max_records` 1, a worker asks one broker at a time, so that it can close after any job.
 
-use super::{requests, world};
-use client_simulation::app::{Fleet, Form, Shift, Workshop};
+use super::{ROOMY, requests, world};
+use client_simulation::app::{Fleet, Form, ShareApp, Shift, Workshop};
 use client_simulation::model::{Fault, NegativeMaxRecords, Profile};
 use client_simulation::writer::Writer;
 use client_simulation::{App, BOOTSTRAP, World};
@@ -185,5 +185,19 @@ fn a_broker_that_refuses_idle_polls_gets_one_fetch_per_wait_and_supplies_its_job
         fleet.run_for(ROUND_TRIP_MS);
         assert_eq!(fleet.jobs, [(1, 0, 1)]);
         assert!(fleet.errors.is_empty(), "{:?}", fleet.errors);
+    });
+}
+
+#[test]
+fn a_broker_that_refuses_idle_polls_gets_none_while_the_worker_holds_its_job() {
+    let mut world = world(1);
+    world.cluster.negative_max_records = NegativeMaxRecords::Refused;
+    ShareApp::with(&mut world, &config(1), ROOMY, Codec::None, |app| {
+        app.holds = true;
+        app.writer.write(app.world, 0, 1);
+        app.run_for(5000);
+        app.accept_and_flush();
+        app.run_for(1000);
+        assert_eq!((&app.received[..], app.acks[0].result), (&[(0, 0, 1)][..], Some(Ok(()))));
     });
 }
