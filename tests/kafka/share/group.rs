@@ -17,6 +17,7 @@ pub const MEMBER: &str = "S2Fma2EtVmlldy1EZXZpYw";
 /// Joins a group that starts at the earliest offsets. Returns the IDs of the topics once all are assigned.
 pub fn join(broker: &mut Connection, group: &str, topics: &[&str], isolation: &str) -> Vec<Uuid> {
     const GROUP_RESOURCE: i8 = 32;
+    const LEAVE_EPOCH: i32 = -1;
     let configs = [("share.auto.offset.reset", "earliest"), ("share.isolation.level", isolation)]
         .map(|(name, value)| AlterableConfig { name: name.into(), value: Some(value.into()), ..Default::default() });
     let resources = [AlterConfigsResource {
@@ -36,6 +37,8 @@ pub fn join(broker: &mut Connection, group: &str, topics: &[&str], isolation: &s
         subscribed_topic_names: Some((&names).into()),
         ..Default::default()
     };
+    // Kafka 4.1 fences a known member that joins again (KAFKA-19233), so a restarted member leaves first.
+    broker.call(&ShareGroupHeartbeatRequest { member_epoch: LEAVE_EPOCH, subscribed_topic_names: None, ..heartbeat });
     eventually("the topics are assigned", || {
         let response = broker.call(&heartbeat);
         heartbeat.member_epoch = response.member_epoch;
