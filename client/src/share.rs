@@ -17,6 +17,7 @@ mod collector;
 mod concurrent_jobs;
 mod config;
 mod feedback;
+mod fetch_kind;
 mod flow;
 mod heartbeat;
 mod idle_poll;

@@ -7,53 +7,18 @@
 //!
 //! A *long* idle poll waits for `idle_wait_ms`, and other requests interrupt it. A *short* one waits as long as any other ShareFetch,
 //! and is never interrupted. Only a consumer with `max_records` 1 sends short ones, between its [turns](super::turns).
+//! The timers assume the long wait. That is harmless for a short poll, because a turn follows it anyway.
 
-use super::application::ApplicationState;
 use super::session::{IdlePollState, ShareRequestKind};
 use super::sessions::ShareSessions;
-use super::turns;
 use crate::cluster::{Brokers, DEFAULT_MAX_WAIT_MS};
 use crate::slot::SocketSlot;
 
 /// The `max_records` of an idle poll. Kafka acquires nothing for a number below 1, but answers 0 without waiting.
 pub(super) const NO_RECORDS: i32 = -1;
 
-/// How long an idle poll waits.
-#[derive(Clone, Copy)]
-pub(super) enum IdleWait {
-    Short,
-    Long { ms: u32 },
-}
-
-/// The wait of an idle poll, if the next ShareFetch of the session on a socket can be one.
-pub(super) fn wait_if_idle(
-    brokers: &Brokers<'_>,
-    sessions: &ShareSessions<'_>,
-    app: &ApplicationState,
-    socket: SocketSlot,
-) -> Option<IdleWait> {
-    let wait = match long_wait_ms(brokers, sessions, socket) {
-        Some(ms) => IdleWait::Long { ms },
-        None if can_send_short_poll(brokers, sessions, app, socket) => IdleWait::Short,
-        None => return None,
-    };
-    (!sessions.has_updates_for_broker(brokers, socket)).then_some(wait)
-}
-
-fn can_send_short_poll(
-    brokers: &Brokers<'_>,
-    sessions: &ShareSessions<'_>,
-    app: &ApplicationState,
-    socket: SocketSlot,
-) -> bool {
-    turns::uses_short_idle_polls(sessions)
-        && !turns::needs_turn(brokers, sessions, app, socket)
-        // A refusal would end the session, and release its records.
-        && !sessions.has_locked_records(socket, brokers.context.now())
-}
-
 /// The wait of a long idle poll, if the session on a socket can send one.
-fn long_wait_ms(brokers: &Brokers<'_>, sessions: &ShareSessions<'_>, socket: SocketSlot) -> Option<u32> {
+pub(super) fn long_wait_ms(brokers: &Brokers<'_>, sessions: &ShareSessions<'_>, socket: SocketSlot) -> Option<u32> {
     let config = sessions.config();
     let wait_ms = brokers.idle_poll_wait_ms(socket, config.idle_wait_ms, Some(config.group))?;
     let is_idle = config.max_wait_ms == DEFAULT_MAX_WAIT_MS

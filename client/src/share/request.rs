@@ -10,7 +10,8 @@
 use super::acks::MAX_ACK_RANGES;
 use super::acquisition::{AcquisitionBudget, AcquisitionLimits, max_buffered_bytes, response_memory_len};
 use super::application::ApplicationState;
-use super::idle_poll::{self, IdleWait, NO_RECORDS};
+use super::fetch_kind::ShareFetchKind;
+use super::idle_poll::NO_RECORDS;
 use super::locks::LockState;
 use super::next_request;
 use super::response_shape::ResponseShape;
@@ -86,16 +87,14 @@ impl ShareRequestSender<'_, '_> {
             kind = self.kind_if_partitions_do_not_fit(&selection);
             selection = self.select_partitions(kind);
         }
-        let idle_wait = if kind == ShareRequestKind::Acquire {
-            idle_poll::wait_if_idle(self.brokers, self.sessions, self.app, self.socket)
-        } else {
-            None
-        };
-        if idle_wait.is_some() {
-            kind = ShareRequestKind::IdlePoll(IdlePollState::Sent);
-        }
         let sent_request = match kind {
-            ShareRequestKind::Acquire | ShareRequestKind::IdlePoll(_) => self.send_share_fetch(&selection, idle_wait),
+            ShareRequestKind::Acquire | ShareRequestKind::IdlePoll(_) => {
+                let fetch_kind = ShareFetchKind::choose(self.brokers, self.sessions, self.app, self.socket);
+                if fetch_kind.is_idle_poll() {
+                    kind = ShareRequestKind::IdlePoll(IdlePollState::Sent);
+                }
+                self.send_share_fetch(&selection, fetch_kind)
+            }
             ShareRequestKind::Acknowledge | ShareRequestKind::Close => self.send_share_acknowledge(&selection, kind),
             ShareRequestKind::Refetch => self.send_refetch(&selection),
         };
@@ -258,19 +257,16 @@ impl ShareRequestSender<'_, '_> {
         self.sessions.sockets[self.socket].has_more_partitions_to_add = adds_partitions && selection.is_partial();
     }
 
-    /// Sends a ShareFetch that acquires records, or an idle poll if `idle_wait` is set. The request also carries
-    /// acknowledgements, and adds or removes partitions of the session.
+    /// Sends a ShareFetch of this kind. The request also carries acknowledgements, and adds or removes partitions of the session.
     #[inline(never)]
-    fn send_share_fetch(&mut self, selection: &PartitionSelection, idle_wait: Option<IdleWait>) -> Option<SentRequest> {
+    fn send_share_fetch(&mut self, selection: &PartitionSelection, kind: ShareFetchKind) -> Option<SentRequest> {
         let sender = RequestSender::for_api(&mut self.brokers.sockets, self.socket, ApiKey::SHARE_FETCH, 1..=2)?;
-        let is_idle_poll = idle_wait.is_some();
-        let long_idle_wait_ms = match idle_wait {
-            Some(IdleWait::Long { ms }) => Some(ms),
-            Some(IdleWait::Short) | None => None,
+        let is_idle_poll = kind.is_idle_poll();
+        let long_idle_wait_ms = match kind {
+            ShareFetchKind::LongIdlePoll { wait_ms } => Some(wait_ms),
+            ShareFetchKind::Plain | ShareFetchKind::Turn | ShareFetchKind::ShortIdlePoll => None,
         };
-        // This reads the counts of the previous response, which choosing the limits resets.
-        self.sessions.sockets[self.socket].has_turn =
-            !is_idle_poll && turns::needs_turn(self.brokers, self.sessions, self.app, self.socket);
+        self.sessions.sockets[self.socket].has_turn = kind == ShareFetchKind::Turn;
         let limits = if is_idle_poll {
             AcquisitionLimits::with_strict_record_limit(1, self.max_buffered_bytes())
         } else {

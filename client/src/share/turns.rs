@@ -7,9 +7,6 @@
 //!
 //! With `max_records` 1, the application may close after any job, so a session's first fetch is a turn too. Other limits have no such
 //! *first turn*, because each idle broker would delay the first job.
-//!
-//! With `max_records` 1, an idle broker also gets [short idle polls](super::idle_poll), which acquire nothing. A turn follows each of
-//! them, because a quota or a slow link can make a poll that has found records look expired.
 
 use super::application::ApplicationState;
 use super::session::ShareRequestKind;
@@ -21,24 +18,14 @@ use crate::slot::SocketSlot;
 /// last one. So a fetch that does not wait can miss a backlog.
 pub(super) const FIRST_TURN_WAIT_MS: u32 = 100;
 
-/// Whether the next fetch of the session on this socket is a turn.
-pub(super) fn needs_turn(
-    brokers: &Brokers<'_>,
-    sessions: &ShareSessions<'_>,
-    app: &ApplicationState,
-    socket: SocketSlot,
-) -> bool {
+/// Whether the session on this socket needs a turn, because its broker is not known to be idle.
+pub(super) fn needs_turn(sessions: &ShareSessions<'_>, app: &ApplicationState, socket: SocketSlot) -> bool {
     let window = &sessions.flow(socket).window;
     if !wants_single_records(sessions) {
         return window.has_supplied_record() && wants_few_records(sessions, app);
     }
     // The one offset of a fetch can be a transaction marker, and more records can follow it.
-    if needs_first_turn(sessions, socket) || window.has_supplied_offset() {
-        return true;
-    }
-    let follows_poll = !sessions.sockets[socket].has_turn;
-    // An idle poll carries no updates.
-    uses_short_idle_polls(sessions) && (follows_poll || sessions.has_updates_for_broker(brokers, socket))
+    needs_first_turn(sessions, socket) || window.has_supplied_offset()
 }
 
 /// Whether idle sessions wait for records without acquiring them, even if the wait is only `max_wait_ms`.
