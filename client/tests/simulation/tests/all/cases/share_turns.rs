@@ -69,37 +69,36 @@ fn first_fetches_take_no_turns_with_a_higher_limit() {
     }
 }
 
-#[test]
-fn workers_that_close_early_acquire_only_the_jobs_that_they_run() {
+/// Adds jobs, runs them with workers that close after a few jobs each, and expects one delivery of each job.
+fn expect_one_delivery_per_job(add_jobs: fn(&mut Workshop<'_>, usize), is_done: fn(&Workshop<'_>) -> bool) {
+    const JOBS: usize = 30;
     for form in Form::ALL {
         for jobs_per_worker in [1, 2, 5] {
             let mut world = world_with_jobs([0; 3]);
             let mut workshop = Workshop::new(&mut world);
-            workshop.add_jobs(30, 1);
-            while !workshop.is_finished() {
+            add_jobs(&mut workshop, JOBS);
+            for _ in 0..JOBS / jobs_per_worker {
                 workshop.run_worker(form, &config(1), Shift::Jobs(jobs_per_worker));
             }
+            assert!(is_done(&workshop), "{form:?}, {jobs_per_worker} jobs each");
             let delivery_counts = Vec::from_iter(workshop.attempts.take().iter().map(|job| job.delivery_count));
-            assert_eq!(delivery_counts, [1; 30], "{form:?}, {jobs_per_worker} jobs each");
+            assert_eq!(delivery_counts, [1; JOBS], "{form:?}, {jobs_per_worker} jobs each");
         }
     }
+}
+
+#[test]
+fn workers_that_close_early_acquire_only_the_jobs_that_they_run() {
+    expect_one_delivery_per_job(|workshop, count| workshop.add_jobs(count, 1), |workshop| workshop.is_finished());
 }
 
 /// A broker that has supplied only a marker is not idle.
 #[test]
 fn a_transaction_marker_does_not_end_a_brokers_turns() {
-    for form in Form::ALL {
-        for jobs_per_worker in [1, 2, 5] {
-            let mut world = world_with_jobs([0; 3]);
-            let mut workshop = Workshop::new(&mut world);
-            workshop.add_transactional_jobs(30);
-            for _ in 0..30 / jobs_per_worker {
-                workshop.run_worker(form, &config(1), Shift::Jobs(jobs_per_worker));
-            }
-            let delivery_counts = Vec::from_iter(workshop.attempts.take().iter().map(|job| job.delivery_count));
-            assert_eq!(delivery_counts, [1; 30], "{form:?}, {jobs_per_worker} jobs each");
-        }
-    }
+    expect_one_delivery_per_job(
+        |workshop, count| workshop.add_transactional_jobs(count),
+        |workshop| workshop.undone_jobs().is_empty(),
+    );
 }
 
 #[test]
