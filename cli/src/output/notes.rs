@@ -116,10 +116,7 @@ pub(crate) fn to_html(message: Message) -> Markup {
                         @for error in errors(message) {
                             tr {
                                 th scope="row" { code { (error.code) } " " small { (error.code.0) } }
-                                td { (level_names(error).join(", ")) }
-                                td { (from_on(Some(error.since))) }
-                                td { (error.cause) }
-                                td { (error.advice) }
+                                @for cell in error_cells(error) { td { (cell) } }
                             }
                         }
                     }
@@ -133,7 +130,10 @@ pub(crate) fn to_html(message: Message) -> Markup {
                     (headings(&["version", CURRENT_KAFKA, "change"]))
                     tbody {
                         @for note in history(message) {
-                            tr { th scope="row" { (note.version) } td { (status(message, note)) } td { (note.about) } }
+                            tr {
+                                th scope="row" { (note.version) }
+                                @for cell in version_cells(message, note) { td { (cell) } }
+                            }
                         }
                     }
                 }
@@ -147,15 +147,22 @@ pub(crate) fn to_texts(message: Message) -> Vec<String> {
     let mut texts = Vec::new();
     for error in errors(message) {
         texts.push(format!("{} {}", error.code, error.code.0));
-        texts.push(level_names(error).join(", "));
-        texts.push(error.cause.to_owned());
-        texts.push(error.advice.to_owned());
+        texts.extend(error_cells(error));
     }
     for note in history(message) {
-        texts.push(status(message, note).to_owned());
-        texts.push(note.about.to_owned());
+        texts.extend(version_cells(message, note));
     }
     texts
+}
+
+/// The cells that follow an error's name in its row.
+fn error_cells(error: &ErrorNote) -> [String; 4] {
+    [level_names(error).join(", "), from_on(Some(error.since)), error.cause.to_owned(), error.advice.to_owned()]
+}
+
+/// The cells that follow a version's number in its row.
+fn version_cells(message: Message, note: &VersionNote) -> [String; 2] {
+    [status(message, note).to_owned(), note.about.to_owned()]
 }
 
 fn headings(names: &[&str]) -> Markup {
