@@ -101,6 +101,27 @@ fn a_transaction_marker_does_not_end_a_brokers_turns() {
     );
 }
 
+/// Without idle polls, a broker that counted as idle would get a fetch that acquires records out of turn.
+#[test]
+fn a_broker_that_refuses_idle_polls_keeps_its_turns_after_a_transaction_marker() {
+    let mut world = world_with_jobs([0; 3]);
+    world.cluster.negative_max_records = NegativeMaxRecords::Refused;
+    Fleet::with(&mut world, &config(1), 1, 2000, |fleet| {
+        fleet.run_for(5000);
+        let mut writer = Writer::new(Codec::None);
+        for job in 0..60 {
+            writer.write_sized_in_transaction(fleet.world, job % 3, 1, 10, false);
+            writer.end_transaction(fleet.world, job % 3, 1);
+        }
+        fleet.run_until("the polls at the idle brokers have ended", |fleet| fleet.jobs.len() >= 6);
+        let before = fetches(fleet.world).len();
+        fleet.run_until("half of the jobs have started", |fleet| fleet.jobs.len() >= 30);
+        let fetches = &fetches(fleet.world)[before..];
+        let shortest_gap_ms = fetches.windows(2).map(|pair| pair[1].1 - pair[0].1).min().unwrap();
+        assert!(shortest_gap_ms >= LATENCY_MS, "two fetches were in flight at once: {fetches:?}");
+    });
+}
+
 #[test]
 fn only_the_first_wait_at_an_idle_broker_holds_up_jobs() {
     const JOBS: usize = 20;
