@@ -168,8 +168,17 @@ impl<'m> Brokers<'m> {
         if self.nodes.len().max(1) < max_sockets {
             return true;
         }
-        let leaders = self.nodes.ids().filter(|id| self.topics.leads_any_partition(*id)).count();
-        leaders.max(1) < max_sockets
+        self.leader_count().max(1) < max_sockets
+    }
+
+    /// Whether the client can be connected to more than `count` leaders at once.
+    pub fn can_connect_to_more_leaders_than(&self, count: usize) -> bool {
+        // The leaders are counted last, because that takes a pass over the partitions for each broker.
+        count < self.sockets.max_sockets().min(self.nodes.len()) && count < self.leader_count()
+    }
+
+    fn leader_count(&self) -> usize {
+        self.nodes.ids().filter(|id| self.topics.leads_any_partition(*id)).count()
     }
 
     pub fn known_broker_count(&self) -> usize {

@@ -31,8 +31,11 @@ pub struct ShareConfig<'a> {
     /// take, and to the delivery counts. A job is your work on one record. With ShareFetch 1, a broker can exceed the limit by many batches. Default: 64 on
     /// microcontrollers, and [`ADAPTIVE_MAX_RECORDS`](Self::ADAPTIVE_MAX_RECORDS) on hosts. Every other value is a fixed limit.
     ///
-    /// Set it to 1 for workers that close after a few jobs. The consumer then asks the brokers for records one at a time, and
-    /// gets one record per round trip. Its first fetch from each broker waits up to 100 ms, whatever `max_wait_ms` is.
+    /// A new consumer prefetches nothing, and asks one broker at a time, until it has sent two fetches per broker. Its first fetch from
+    /// each broker waits up to 100 ms, whatever `max_wait_ms` is.
+    ///
+    /// With 1, the consumer always asks one broker at a time, and gets one record per round trip. That suits short-lived workers that
+    /// wait together for bursts of jobs.
     pub max_records: u32,
     /// How long a broker waits for a record. Acknowledgements and closing can wait that long. While no record is locked, any
     /// value but 0 is raised to two round trips. Default: 500 ms.

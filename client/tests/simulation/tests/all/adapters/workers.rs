@@ -110,6 +110,19 @@ fn short_lived_workers_lose_no_job_however_they_acknowledge() {
     }
 }
 
+/// A worker already has a connection to its bootstrap broker, and gets several jobs from there while it connects to the others.
+#[test]
+fn the_start_does_not_end_while_other_leaders_are_connecting() {
+    for jobs in [3, 4, 6] {
+        let mut world = world(3, 3);
+        let mut workshop = Workshop::new(&mut world);
+        workshop.add_jobs(60, 1);
+        workshop.run_worker(Form::HeapFree, &CONFIG, Shift::Jobs(jobs));
+        let partitions = &workshop.world.borrow().cluster.partitions;
+        assert_eq!(partitions.iter().map(|it| it.share.acquired.len()).sum::<usize>(), jobs);
+    }
+}
+
 #[test]
 fn an_outage_of_the_cluster_does_not_hide_behind_the_slowdown() {
     let mut world = world(1, 1);
@@ -457,6 +470,17 @@ mod serve {
             assert!((8..=max_attempts).contains(&attempts), "{attempts} attempts after {gaps} gaps");
             assert!(fetches <= 120, "{fetches} fetches for {gaps} gaps");
         }
+    }
+
+    #[tokio::test]
+    async fn a_new_worker_acquires_as_many_jobs_as_it_has_free_slots() {
+        let mut world = world(1, 1);
+        let mut workshop = Workshop::new(&mut world);
+        workshop.add_jobs(1, 100);
+        let mut memory = Memory::on_heap(4 << 20);
+        let mut worker = adapters::ShareConsumer::new(workshop.network(), &CONFIG, &mut memory).unwrap();
+        serve_until(&workshop, &mut worker, 8, || workshop.attempts.borrow().len() > 8).await;
+        assert_eq!(workshop.world.borrow().cluster.partitions[0].share.acquired.len(), 2 * 8);
     }
 
     #[tokio::test]

@@ -251,12 +251,29 @@ fn fail_until_a_fifth_delivery(topic: &'static str, good_jobs: u32) -> [u32; 6] 
     jobs_by_delivery
 }
 
-/// A worker that asked all three leaders at once would use up a delivery of two jobs that it never runs.
 #[test]
 #[ignore = "needs Kafka 4: tests/kafka/run client"]
 fn workers_that_close_after_one_job_lose_none_if_max_records_is_1() {
+    run_short_lived_workers("one-job", 1, |client| client.configure_share(|config| config.max_records = 1));
+}
+
+#[test]
+#[ignore = "needs Kafka 4: tests/kafka/run client"]
+fn default_workers_that_close_after_one_job_lose_none() {
+    run_short_lived_workers("default-one-job", 1, |client| client);
+}
+
+#[test]
+#[ignore = "needs Kafka 4: tests/kafka/run client"]
+fn default_workers_that_close_after_two_jobs_lose_none() {
+    run_short_lived_workers("default-two-jobs", 2, |client| client);
+}
+
+/// Runs one worker after another, and expects every job to run once. A worker that asked all three leaders at once would use up a
+/// delivery of jobs that it never runs.
+fn run_short_lived_workers(name: &'static str, jobs_per_worker: u32, configure: fn(Client) -> Client) {
     const JOBS: u32 = 30;
-    let topic = create_with_group("one-job");
+    let topic = create_with_group(name);
     let mut producer = producer(tcp(), config(Plain), |_| ());
     // Each job has a batch of its own, because Kafka 4.1 acquires whole batches.
     for job in 0..JOBS {
@@ -265,16 +282,17 @@ fn workers_that_close_after_one_job_lose_none_if_max_records_is_1() {
         producer.flush().unwrap();
     }
     let patience = Duration::from_millis(PATIENCE_MS);
-    let client = Client::new(config(Plain).bootstrap).grace_period(patience);
-    let client = client.configure_share(|config| config.max_records = 1);
+    let client = configure(Client::new(config(Plain).bootstrap).grace_period(patience));
     let mut done = Vec::new();
-    for _ in 0..JOBS {
+    for _ in 0..JOBS / jobs_per_worker {
         let mut worker = client.share_consumer(topic, &[topic]).unwrap();
-        let job = worker.recv_timeout(patience).unwrap();
-        let job = job.unwrap_or_else(|| panic!("Kafka has archived jobs that no worker saw; these ran: {done:?}"));
-        let receipt = job.receipt;
-        done.push(number(job.value));
-        worker.accept(receipt).unwrap();
+        for _ in 0..jobs_per_worker {
+            let job = worker.recv_timeout(patience).unwrap();
+            let job = job.unwrap_or_else(|| panic!("Kafka has archived jobs that no worker saw; these ran: {done:?}"));
+            let receipt = job.receipt;
+            done.push(number(job.value));
+            worker.accept(receipt).unwrap();
+        }
         worker.close().unwrap();
     }
     done.sort_unstable();
