@@ -9,6 +9,7 @@ mod offsets;
 mod proxy;
 mod slot;
 mod statistics;
+mod throttles;
 
 pub use proxy::{Buffers, MTU, Memory, Proxy, SLOTS, Settings, Slots, Sockets};
 pub use statistics::Statistics;

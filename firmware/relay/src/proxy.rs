@@ -103,6 +103,7 @@ impl Proxy {
 
     /// Receives, forwards and sends all that it can without waiting. Call it when a frame has arrived, and each millisecond.
     pub fn poll(&mut self, now: Instant, iface: &mut Interface, device: &mut impl Device) {
+        self.statistics.throttles.borrow_mut().set_time(now);
         while iface.poll_ingress_single(now, device, &mut self.sockets) != PollIngressSingleResult::None {}
         // The slots read before the ACKs leave, so that these advertise the freed space.
         for index in 0..self.slots.len() {

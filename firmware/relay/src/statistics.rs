@@ -3,6 +3,7 @@
 use crate::batches::BatchCounts;
 use crate::jobs::Jobs;
 use crate::offsets::Offsets;
+use crate::throttles::Throttles;
 use core::cell::RefCell;
 use kafka_view::relay::{JobCounts, MissCause, Observer, Report};
 use kafka_view::{ApiKey, Str};
@@ -13,10 +14,12 @@ pub struct Statistics {
     pub(crate) jobs: Jobs,
     pub(crate) produced: RefCell<BatchCounts>,
     pub(crate) delivered: RefCell<BatchCounts>,
+    pub(crate) throttles: RefCell<Throttles>,
     offsets: RefCell<Offsets>,
 }
 
 impl Observer for &Statistics {
+    #[deny(clippy::wildcard_enum_match_arm)] // `Report` is non-exhaustive, so only clippy notices a new variant
     fn observe(&mut self, group_id: Option<Str<'_>>, report: Report<'_>) {
         let group = group_id.unwrap_or_default();
         match report {
@@ -27,12 +30,13 @@ impl Observer for &Statistics {
             Report::ShareFetchFailed { code } | Report::ShareAcknowledgeFailed { code } => {
                 warn!("refused: a request of {group}, with any acknowledgements in it: {code}");
             }
-            Report::Missed { api_key, cause: MissCause::Invalid(error) } => warn!("missed: {api_key}: {error}"),
-            Report::Missed { api_key, cause: MissCause::UnknownGroup } => {
-                warn!("missed: {api_key}: the group is unknown")
-            }
-            Report::Missed { api_key, .. } => warn!("missed: {api_key}: a value is too long"),
-            _ => {}
+            Report::Throttled { .. } => self.throttles.borrow_mut().add(group),
+            Report::Missed { api_key, cause } => log_miss(api_key, cause),
+            // `Jobs` counts these.
+            Report::Acquired { .. } | Report::Acknowledged { .. } => {}
+            // These cost no job a delivery.
+            Report::FetchFailed { .. } | Report::OffsetFetchFailed { .. } | Report::Topic { .. } => {}
+            unknown => warn!("{unknown:?}"),
         }
     }
 
@@ -50,7 +54,21 @@ impl Statistics {
         log_jobs("other groups", &self.jobs.others.borrow());
         log_batches(ApiKey::PRODUCE, &self.produced.borrow());
         log_batches(ApiKey::SHARE_FETCH, &self.delivered.borrow());
+        self.throttles.borrow().log();
         self.offsets.borrow().log();
+    }
+}
+
+#[deny(clippy::wildcard_enum_match_arm)]
+fn log_miss(api_key: ApiKey, cause: MissCause) {
+    match cause {
+        MissCause::Invalid(error) => warn!("missed: {api_key}: {error}"),
+        MissCause::UnknownGroup => warn!("missed: {api_key}: the group is unknown"),
+        MissCause::Hidden(cause) => warn!("missed: {api_key}: {cause}"),
+        MissCause::ObserverBufferTooSmall { .. } | MissCause::NameTooLong => {
+            warn!("missed: {api_key}: a value is too long");
+        }
+        unknown => warn!("missed: {api_key}: {unknown:?}"),
     }
 }
 

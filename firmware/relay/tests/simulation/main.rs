@@ -8,4 +8,5 @@ mod jobs;
 mod link;
 mod messages;
 mod slots;
+mod throttles;
 mod world;

@@ -75,6 +75,11 @@ pub fn delivery(records: &[u8], jobs: usize) -> Vec<u8> {
     response(&ShareFetchResponse { responses: (&topics).into(), ..Default::default() }, 1)
 }
 
+/// A ShareFetch response from which the broker has dropped the records, because of a quota.
+pub fn throttled() -> Vec<u8> {
+    response(&ShareFetchResponse { throttle_time_ms: 500, ..Default::default() }, 1)
+}
+
 /// Accepts the first offsets, and rejects the next ones.
 pub fn commit(group: &str, accepted: i64, rejected: i64) -> Vec<u8> {
     let range = |first_offset, count: i64, types: &'static [i8]| AcknowledgementBatch {

@@ -73,6 +73,10 @@ impl World {
         world
     }
 
+    pub fn now(&self) -> Instant {
+        self.now
+    }
+
     /// Starts to connect a client to the proxy.
     pub fn dial(&mut self) -> SocketHandle {
         self.clients.connect((BOARD, PORT).into())
