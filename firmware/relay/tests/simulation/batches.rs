@@ -58,6 +58,15 @@ fn only_a_broker_may_cut_the_last_batch() {
 }
 
 #[test]
+fn a_damaged_length_in_a_response_can_look_like_a_cut() {
+    let mut damaged = batch(10);
+    damaged[9] ^= 1; // adds 64 KiB to the length
+    let [produced, delivered] = counts_of(&[batch(10), damaged, batch(10)].concat());
+    assert_eq!(produced, "2 batches, 10 records, 1 damaged batches");
+    assert_eq!(delivered, "1 batches, 10 records, 0 damaged batches");
+}
+
+#[test]
 fn the_longest_name_of_a_topic_fits_and_a_longer_one_is_logged() {
     for (len, missed) in [(249, 0), (300, 1)] {
         let name = "t".repeat(len);
