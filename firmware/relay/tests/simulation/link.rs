@@ -12,16 +12,20 @@ pub struct Link {
     busy_until: Instant,
     /// Each packet with the time of its arrival.
     packets: VecDeque<(Instant, Vec<u8>)>,
+    pub loss: Option<Loss>,
 }
 
 impl Link {
     pub fn new(round_trip: Duration) -> Self {
-        Link { delay: round_trip / 2, busy_until: Instant::ZERO, packets: VecDeque::new() }
+        Link { delay: round_trip / 2, busy_until: Instant::ZERO, packets: VecDeque::new(), loss: None }
     }
 
     pub fn send(&mut self, now: Instant, packet: Vec<u8>) {
         let transmission = Duration::from_micros(8 * packet.len() as u64 / BITS_PER_MICROSECOND);
         self.busy_until = self.busy_until.max(now) + transmission;
+        if self.loss.as_mut().is_some_and(Loss::drops_next) {
+            return;
+        }
         self.packets.push_back((self.busy_until + self.delay, packet));
     }
 
@@ -35,16 +39,30 @@ impl Link {
     }
 }
 
+/// Drops 1 % of the packets at random.
+pub struct Loss {
+    pub seed: u64,
+}
+
+impl Loss {
+    fn drops_next(&mut self) -> bool {
+        // Knuth's linear congruential generator, whose high bits are the most random.
+        self.seed = self.seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
+        (self.seed >> 32).is_multiple_of(100)
+    }
+}
+
 /// A network controller.
 pub struct Nic {
     mtu: usize,
+    pub max_burst_size: Option<usize>,
     received: VecDeque<Vec<u8>>,
     pub sent: Vec<Vec<u8>>,
 }
 
 impl Nic {
     pub fn new(mtu: usize) -> Self {
-        Nic { mtu, received: VecDeque::new(), sent: Vec::new() }
+        Nic { mtu, max_burst_size: None, received: VecDeque::new(), sent: Vec::new() }
     }
 }
 
@@ -68,6 +86,7 @@ impl Device for Nic {
         let mut capabilities = DeviceCapabilities::default();
         capabilities.medium = Medium::Ip;
         capabilities.max_transmission_unit = self.mtu;
+        capabilities.max_burst_size = self.max_burst_size;
         capabilities.checksum = ChecksumCapabilities::ignored();
         capabilities
     }

@@ -8,5 +8,6 @@ mod jobs;
 mod link;
 mod messages;
 mod slots;
+mod sockets;
 mod throttles;
 mod world;

@@ -11,16 +11,16 @@ use std::cell::RefCell;
 use std::net::Ipv4Addr;
 
 // These addresses exist only in the simulation.
-const BOARD: Ipv4Addr = Ipv4Addr::new(192, 0, 2, 1);
+pub const BOARD: Ipv4Addr = Ipv4Addr::new(192, 0, 2, 1);
 const CLIENTS: Ipv4Addr = Ipv4Addr::new(192, 0, 2, 2);
-const BROKER: Ipv4Addr = Ipv4Addr::new(192, 0, 2, 3);
-const PORT: u16 = 9092;
+pub const BROKER: Ipv4Addr = Ipv4Addr::new(192, 0, 2, 3);
+pub const PORT: u16 = 9092;
 
 /// The proxy is polled at least this often, for its timers.
 const TICK: Duration = Duration::from_millis(50);
 
 /// No test waits longer for anything.
-const LIMIT: Duration = Duration::from_secs(600);
+pub const LIMIT: Duration = Duration::from_secs(600);
 
 pub struct RoundTrips {
     pub clients: Duration,
