@@ -132,7 +132,8 @@ impl<R: Tap> Requests<'_, R> {
         // The lock ends with this statement, before the tap runs.
         let entered = lock().request(start.content, group_id);
         let (request, number) = match entered {
-            Ok((Sent::Request(request) | Sent::OneWay(request), number)) => (request, number),
+            Ok((Sent::Request(request), number)) => (request, Some(number)),
+            Ok((Sent::OneWay(request), _)) => (request, None),
             Ok((Sent::Token, _)) => {
                 self.state = State::Passing { left: start.size, body_len: None };
                 return Ok(true);

@@ -62,7 +62,8 @@ impl<const IN_FLIGHT: usize> RequestsInFlight<IN_FLIGHT> {
         !self.table.is_empty() || self.answers_one_way && self.unanswered_one_way > 0
     }
 
-    /// Enters the frame whose content starts with these bytes, and returns it with its number. `group_id` is the result of [`group_of`].
+    /// Enters the frame whose content starts with these bytes, and returns it with the next number. Only a [`Sent::Request`] takes that
+    /// number. `group_id` is the result of [`group_of`].
     pub(super) fn request(&mut self, start: &[u8], group_id: Option<Str<'_>>) -> Result<(Sent, u16), CorrelationError> {
         let number = self.next_number;
         // The numbers are given out in turn, so the oldest one is the first to come again.

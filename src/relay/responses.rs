@@ -155,7 +155,7 @@ where
             correlation_id: response.request.correlation_id,
             group_id: group_id.as_ref().map(Name::as_str),
             body_len: HiddenBody::check_secrets(api_key).map(|()| body_len),
-            number: response.context.number(),
+            number: Some(response.context.number()),
         };
         let size = self.broker.window.capacity();
         let too_small = unless_cut(RelayError::ResponseBufferTooSmall { api_key, size });

@@ -59,7 +59,8 @@ pub trait Tap {
     /// A piece is empty only if the whole body is empty. A hidden body has no pieces.
     fn read(&mut self, piece: &[u8]);
 
-    /// Forgets the connection. [`with_taps`](super::Relay::with_taps) and [`reset`](super::reset) call this. By default, it does nothing.
+    /// Forgets the connection, including the [numbers](MessageHead#numbers) of its requests. [`with_taps`](super::Relay::with_taps) and
+    /// [`reset`](super::reset) call this. By default, it does nothing.
     #[inline]
     fn reset(&mut self) {}
 }
@@ -118,7 +119,16 @@ impl<T: Tap + ?Sized> Tap for &mut T {
 ///
 /// Neither the request nor its response has a `group_id` if the ID is null, exceeds 255 bytes, or does not fit into the buffer `REQUESTS`
 /// together with the request's header. A message never has another request's group.
+///
+/// # Numbers
+///
+/// A client may give several requests the same correlation ID. So the relay numbers the requests that get a response, and a response has
+/// the [`number`](Self::number) of its request. No two requests in flight have the same number.
+///
+/// The numbers count from 0 to 32,767, and then repeat. They restart at 0 on each connection, and a request may never get its response
+/// if the connection ends. So forget the numbers that you keep in [`Tap::reset`].
 #[derive(Clone, Copy)]
+#[non_exhaustive]
 pub struct MessageHead<'a> {
     /// Whether the message is a request or a response.
     pub kind: MessageKind,
@@ -126,26 +136,28 @@ pub struct MessageHead<'a> {
     pub api_key: ApiKey,
     /// The version of the body.
     pub version: i16,
-    /// The ID that a response repeats from its request. Several requests may have the same one.
+    /// The ID that a response repeats from its request. Several requests may have the same one, so match them by [`number`](Self::number).
     pub correlation_id: i32,
     /// The [group](#groups) of a ShareFetch, a ShareAcknowledge, or an OffsetFetch up to version 7. `None` for other messages.
     pub group_id: Option<Str<'a>>,
     /// The length of the body in bytes, or the reason why the tap does not get the body.
     pub body_len: Result<usize, HiddenBody>,
-    /// A response has the number of its request. No two requests in flight have the same number.
-    pub(super) number: u16,
+    /// The [number](#numbers) that a request shares with its response. `None` for a request without a response: a Produce request with
+    /// `acks` 0.
+    pub number: Option<u16>,
 }
 
 impl MessageHead<'_> {
-    /// The head of a request, with the correlation ID 0 and no group.
+    /// The head of a request, with the correlation ID 0, the number 0 and no group.
     #[must_use]
     #[inline]
     pub const fn request(api_key: ApiKey, version: i16, body_len: usize) -> Self {
         let kind = MessageKind::Request;
-        MessageHead { kind, api_key, version, correlation_id: 0, group_id: None, body_len: Ok(body_len), number: 0 }
+        let body_len = Ok(body_len);
+        MessageHead { kind, api_key, version, correlation_id: 0, group_id: None, body_len, number: Some(0) }
     }
 
-    /// The head of a response, with the correlation ID 0 and no group.
+    /// The head of a response, with the correlation ID 0, the number 0 and no group.
     #[must_use]
     #[inline]
     pub const fn response(api_key: ApiKey, version: i16, body_len: usize) -> Self {
@@ -168,7 +180,7 @@ impl MessageHead<'_> {
     }
 }
 
-show!(MessageHead<'_>, |head| { kind, api_key, version, correlation_id, group_id, body_len });
+show!(MessageHead<'_>, |head| { kind, api_key, version, correlation_id, group_id, body_len, number });
 
 /// Why a [`Tap`] does not get the body of a message. The message passes all the same.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

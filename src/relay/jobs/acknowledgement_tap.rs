@@ -12,8 +12,8 @@ use crate::relay::tap::{MessageHead, Tap};
 pub struct AcknowledgementTap<'m, C> {
     observation: Observation<'m, RequestBody>,
     pending: PendingRequests<'m>,
-    /// The number of the current request.
-    number: u16,
+    /// The number of the current request, if it gets a response.
+    number: Option<u16>,
     tally: Tally<'m, C>,
 }
 
@@ -26,7 +26,7 @@ struct Tally<'m, C> {
 impl<'m, C> AcknowledgementTap<'m, C> {
     pub(super) const fn new(buffer: &'m mut [u8], pending: PendingRequests<'m>, counter: &'m C) -> Self {
         let tally = Tally { counter, endings: [0; 3] };
-        AcknowledgementTap { observation: Observation::new(buffer), pending, number: 0, tally }
+        AcknowledgementTap { observation: Observation::new(buffer), pending, number: None, tally }
     }
 }
 
@@ -39,8 +39,11 @@ impl<C: JobCounter> Tap for AcknowledgementTap<'_, C> {
 
     fn read(&mut self, piece: &[u8]) {
         let is_complete = self.observation.read(piece, &mut self.tally);
-        if is_complete && self.tally.endings != [0; 3] {
-            self.pending.insert(self.number, self.observation.group_id(), self.tally.endings);
+        if is_complete
+            && self.tally.endings != [0; 3]
+            && let Some(number) = self.number
+        {
+            self.pending.insert(number, self.observation.group_id(), self.tally.endings);
         }
     }
 }

@@ -32,7 +32,7 @@ impl<'m, C> ConfirmationTap<'m, C> {
 
 impl<C: JobCounter> Tap for ConfirmationTap<'_, C> {
     fn begin(&mut self, head: &MessageHead<'_>) {
-        self.verdict.endings = self.pending.remove(head.number, &mut self.request_group_id);
+        self.verdict.endings = head.number.and_then(|number| self.pending.remove(number, &mut self.request_group_id));
         self.observation.begin(head, &mut self.verdict);
     }
 
