@@ -54,20 +54,21 @@ macro_rules! unsigned {
     ($(#[doc = $about:literal])* $name:ident $t:ty) => {
         $(#[doc = $about])*
         pub(crate) fn $name(bytes: &[u8]) -> Result<($t, usize), Kind> {
-            let (mut value, mut shift, mut used) = (0, 0, 0);
-            for &byte in bytes {
+            let mut value = 0;
+            // The number of rounds is a constant, so that the compiler can unroll them.
+            for index in 0..<$t>::BITS.div_ceil(7) {
+                let &byte = bytes.get(index as usize).ok_or(Kind::Incomplete)?;
+                let shift = 7 * index;
                 // The last possible byte has the remaining bits: 4 of 32, 1 of 64.
                 if shift + 7 >= <$t>::BITS && byte >> (<$t>::BITS - shift) != 0 {
-                    return Err(Kind::InvalidVarint);
+                    break;
                 }
                 value |= <$t>::from(byte & 0x7f) << shift;
-                used += 1;
                 if byte < 0x80 {
-                    return Ok((value, used));
+                    return Ok((value, index as usize + 1));
                 }
-                shift += 7;
             }
-            Err(Kind::Incomplete)
+            Err(Kind::InvalidVarint)
         }
     };
 }

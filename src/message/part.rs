@@ -4,7 +4,7 @@ use super::visitor::{Debug, FieldValue, Fields, Visit, Visitor};
 use crate::error::clamp;
 use crate::schema::{Field, FieldType, StructInfo};
 use crate::show::debug_struct;
-use crate::wire::{FlatLayout, Read, Reader, TaggedFields};
+use crate::wire::{FlatLayout, Read, Reader, SMALL, TaggedFields};
 use core::{fmt, ops::Range};
 
 /// A struct of a message in an event of [`Events`](crate::Events): the whole struct, or the fields since its last event.
@@ -323,7 +323,13 @@ impl PartReader {
             struct_id: u8,
         ) -> Option<u32> {
             // In chunks, only the beginning of the elements may be in the buffer yet.
-            let count = if const { is_chunked(MODE) } { r.long_length(is_nullable).map(clamp) } else { r.count(is_nullable) };
+            let count = if const { !is_chunked(MODE) } {
+                r.count(is_nullable)
+            } else if SMALL {
+                r.long_length(is_nullable).map(clamp)
+            } else {
+                r.records_length(is_nullable).map(clamp)
+            };
             if let Some(count @ 1..) = count {
                 self.next_field = number.wrapping_add(1);
                 self.content = content;

@@ -308,7 +308,7 @@ impl<'a> Reader<'a> {
 
     /// Same as [`long_length`](Self::long_length). The length of a records field usually takes two or three bytes.
     #[inline(always)]
-    pub(super) fn records_length(&mut self, nullable: bool) -> Option<usize> {
+    pub(crate) fn records_length(&mut self, nullable: bool) -> Option<usize> {
         if self.flexible {
             if let Some((length_plus_one @ 1.., after)) = varint::short_uvarint(self.buf, self.pos) {
                 self.pos = after;
