@@ -41,6 +41,8 @@ enum Taps {
     Observer,
     BothObservers,
     JobCounter,
+    /// A tap verifies every checksum, and skips the records.
+    Checksums,
     /// A tap verifies every checksum, and reads every record.
     Records,
 }
@@ -49,6 +51,10 @@ impl Taps {
     /// Whether each request acknowledges 40 offsets of each partition, with one type for each offset.
     fn has_acknowledgements(self) -> bool {
         matches!(self, Taps::BothObservers | Taps::JobCounter)
+    }
+
+    fn reads_batches(self) -> bool {
+        matches!(self, Taps::Checksums | Taps::Records)
     }
 }
 
@@ -76,8 +82,7 @@ struct Workload {
 impl Workload {
     fn new(partitions: usize, records_len: usize, taps: Taps) -> Self {
         let len = records_len / partitions;
-        // Only one tap looks into the records.
-        let (records, count) = if matches!(taps, Taps::Records) { batches(len) } else { (vec![7; len], 0) };
+        let (records, count) = if taps.reads_batches() { batches(len) } else { (vec![7; len], 0) };
         let ranges = [AcquiredRecords { last_offset: 9, delivery_count: 1, ..Default::default() }];
         let acquired_records = (&ranges).into();
         let data = vec![
@@ -135,6 +140,8 @@ impl Workload {
         let count = |_: Option<Str<'_>>, counts: JobCounts| *jobs.lock().unwrap() += counts;
         let mut buffer = [0; 1024];
         let mut tap = Records { window: Window::new(&mut buffer), events: None, sum: 0, unverified: 0, verified: 0 };
+        let mut buffer = [0; 512];
+        let mut checksums = Checksums { window: Window::new(&mut buffer), events: None, unverified: 0, verified: 0 };
         let (rate, exchanges) = self.round(|client, broker| {
             let memory = &mut Memory::new();
             match self.taps {
@@ -148,6 +155,9 @@ impl Workload {
                     let relay = Relay::with_taps(memory, advertise, (), ());
                     threads::relay(client, broker, relay.count_jobs(&mut JobMemory::new(), &count));
                 }
+                Taps::Checksums => {
+                    threads::relay(client, broker, Relay::with_taps(memory, advertise, (), &mut checksums));
+                }
                 Taps::Records => threads::relay(client, broker, Relay::with_taps(memory, advertise, (), &mut tap)),
             }
         });
@@ -158,6 +168,7 @@ impl Workload {
             Taps::Observer => assert_eq!(ranges, partitions),
             Taps::BothObservers => assert_eq!((ranges, runs), (partitions, partitions * RUNS)),
             Taps::JobCounter => assert_eq!(jobs.accepted + jobs.rejected, (partitions * TYPES.len()) as u64),
+            Taps::Checksums => assert_eq!(checksums.verified, exchanges * self.records),
             Taps::Records => assert_eq!(tap.verified, exchanges * self.records * (KEY.len() + VALUE_LEN)),
         }
         std::hint::black_box(tap.sum);
@@ -198,6 +209,33 @@ fn batches(len: usize) -> (Vec<u8>, usize) {
         batches.extend(&buffer[..size]);
     }
     (batches, count)
+}
+
+/// Skips the batches of ShareFetch responses, and counts the records of those whose checksum matches.
+struct Checksums<'m> {
+    window: Window<'m>,
+    events: Option<ChunkedEvents<ShareFetchResponseView<'static>>>,
+    unverified: usize,
+    verified: usize,
+}
+
+impl Tap for Checksums<'_> {
+    fn begin(&mut self, head: &MessageHead<'_>) {
+        self.events = head.events(&mut self.window);
+    }
+
+    fn read(&mut self, piece: &[u8]) {
+        let Some(events) = &mut self.events else { return };
+        let result = events.feed(piece, &mut self.window, |events, next| match next {
+            Next::Records(Ok(BatchEvent::Begin(header))) => {
+                self.unverified = header.records_count().unwrap_or(1) as usize;
+                events.skip_batch();
+            }
+            Next::Records(Ok(BatchEvent::End)) => self.verified += self.unverified,
+            _ => {}
+        });
+        result.unwrap();
+    }
 }
 
 /// Reads every record of ShareFetch responses, and counts the bytes of the keys and values whose checksum matches.
@@ -247,7 +285,7 @@ fn main() {
         "| taps | records in a response | partitions | responses/s, copied | relayed | ratio |\n|---|---|--:|--:|--:|--:|"
     );
     let mut rows = Vec::new();
-    for taps in [Taps::None, Taps::Observer, Taps::Records] {
+    for taps in [Taps::None, Taps::Observer, Taps::Checksums, Taps::Records] {
         rows.extend([1, 12, 500].map(|partitions| (taps, "1 MB", 1 << 20, partitions)));
     }
     rows.push((Taps::Observer, "100 bytes", 100, 1));
