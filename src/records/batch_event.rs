@@ -32,7 +32,7 @@ pub enum BatchEvent<'a> {
     Piece {
         /// The part of the record.
         part: RecordPart,
-        /// The next bytes of the part.
+        /// The next bytes of the part. With [`feed`](crate::ChunkedEvents::feed), they may be more than the window holds.
         bytes: &'a [u8],
         /// The number of bytes left in the part.
         left: usize,
