@@ -2,20 +2,24 @@
 
 use super::halves::{Advertise, Slot};
 use super::{advertise, request, response, share_fetch_request, share_fetch_response};
-use kafka_view::compression::{Codec, Decompressor};
-use kafka_view::events::{ChunkedEvents, EventOf, Next};
+use kafka_view::compression::Codec;
+use kafka_view::events::{ChunkedEvents, Next};
 use kafka_view::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
 use kafka_view::messages::find_coordinator::{Coordinator, FindCoordinatorRequest, FindCoordinatorResponse};
-use kafka_view::messages::heartbeat::HeartbeatRequest;
-use kafka_view::messages::produce::{PartitionProduceData, ProduceRequest, ProduceRequestView, TopicProduceData};
+use kafka_view::messages::heartbeat::{HeartbeatRequest, HeartbeatResponse};
+use kafka_view::messages::produce::{
+    PartitionProduceData, ProduceRequest, ProduceRequestView, ProduceResponse, TopicProduceData,
+};
 use kafka_view::messages::sasl_authenticate::{SaslAuthenticateRequest, SaslAuthenticateResponse};
 use kafka_view::messages::sasl_handshake::{SaslHandshakeRequest, SaslHandshakeResponse};
-use kafka_view::records::{BatchEvent, BatchSettings, NewRecord, RecordBatchBuilder, RecordHeader};
+use kafka_view::records::{BatchEvent, BatchSettings, NewRecord, RecordBatchBuilder, RecordHeader, crc32};
 use kafka_view::relay::{Memory, MessageHead, Observer, Relay, RelayError, Report, ResponseObserver, Tap};
 use kafka_view::relay::{Peer, RequestStep, ResponseStep};
-use kafka_view::{ApiKey, Encode, ReadError, Str, Window, frame};
+use kafka_view::{ApiKey, Encode, Str, Window, frame};
 use std::cell::{OnceCell, RefCell};
+use test_support::chunks::{self, Seen};
 use test_support::content::{CODECS, content};
+use test_support::feeding::{Entry, Setup, compare_feed_with_next};
 use test_support::rng::Rng;
 
 type Produce = ProduceRequestView<'static>;
@@ -128,6 +132,94 @@ fn a_pair_is_both_taps() {
     assert_eq!(log.take(), ["Request ApiVersions Ok(0)", "Request ApiVersions Ok(0)", "0", "0", "reset", "reset"]);
 }
 
+/// Logs the number in each head.
+struct Numbers<'l>(&'l RefCell<Vec<Option<u16>>>);
+
+impl Tap for Numbers<'_> {
+    fn begin(&mut self, head: &MessageHead<'_>) {
+        self.0.borrow_mut().push(head.number);
+    }
+
+    fn read(&mut self, _: &[u8]) {}
+}
+
+/// A request and its response with this correlation ID.
+fn heartbeat(correlation_id: i32) -> (Vec<u8>, Vec<u8>) {
+    let mut asked = Vec::new();
+    frame::append_request(&HeartbeatRequest::default(), 4, correlation_id, None, &mut asked).unwrap();
+    let mut answer = Vec::new();
+    frame::append_response(&HeartbeatResponse::default(), 4, correlation_id, &mut answer).unwrap();
+    (asked, answer)
+}
+
+#[test]
+fn a_response_has_the_number_of_its_request_even_if_correlation_ids_repeat() {
+    let log = RefCell::default();
+    let mut memory = Memory::new();
+    let mut slot = Slot::of(Relay::with_taps(&mut memory, advertise as Advertise, Numbers(&log), Numbers(&log)));
+    for correlation_id in [7, 7, 8, 7] {
+        slot.request(&heartbeat(correlation_id).0);
+    }
+    assert_eq!(log.take(), [0, 1, 2, 3].map(Some));
+    for correlation_id in [7, 8, 7, 7] {
+        slot.respond(&heartbeat(correlation_id).1);
+    }
+    assert_eq!(log.take(), [0, 2, 1, 3].map(Some));
+}
+
+#[test]
+fn a_request_without_a_response_has_no_number() {
+    let log = RefCell::default();
+    let mut memory = Memory::new();
+    let mut slot = Slot::of(Relay::with_taps(&mut memory, advertise as Advertise, Numbers(&log), Numbers(&log)));
+    for acks in [0, 1, 0, 0, -1] {
+        slot.request(&request(&ProduceRequest { acks, ..Default::default() }, 9));
+    }
+    assert_eq!(log.take(), [None, Some(0), None, None, Some(1)]);
+    // The third response answers `acks` 0, as some brokers do.
+    slot.respond(&response(&ProduceResponse::default(), 9).repeat(3));
+    assert_eq!(log.take(), [Some(0), Some(1)]);
+}
+
+#[test]
+fn numbers_restart_on_a_new_connection() {
+    let log = RefCell::default();
+    let mut memory = Memory::new();
+    let mut slot = Slot::of(Relay::with_taps(&mut memory, advertise as Advertise, Numbers(&log), Numbers(&log)));
+    let (asked, answer) = heartbeat(7);
+    slot.request(&asked.repeat(3));
+    slot.respond(&answer);
+    assert_eq!(log.take(), [0, 1, 2, 0].map(Some));
+    slot.reset();
+    slot.request(&asked);
+    slot.respond(&answer);
+    assert_eq!(log.take(), [Some(0); 2]);
+}
+
+#[test]
+fn numbers_repeat_after_32767() {
+    let log = RefCell::default();
+    let mut memory = Memory::new();
+    let mut slot = Slot::of(Relay::with_taps(&mut memory, advertise as Advertise, Numbers(&log), Numbers(&log)));
+    let (asked, answer) = heartbeat(7);
+    for number in (0..=32_767).chain(0..2) {
+        slot.request(&asked);
+        slot.respond(&answer);
+        assert_eq!(log.take(), [Some(number); 2]);
+    }
+}
+
+#[test]
+fn a_test_can_set_the_number() {
+    let log = RefCell::default();
+    let mut head = MessageHead::response(ApiKey::PRODUCE, 9, 0);
+    Numbers(&log).begin(&MessageHead::request(ApiKey::PRODUCE, 9, 0));
+    Numbers(&log).begin(&head);
+    head.number = Some(7);
+    Numbers(&log).begin(&head);
+    assert_eq!(log.take(), [0, 0, 7].map(Some));
+}
+
 #[test]
 fn no_tap_runs_under_the_lock() {
     struct Unlocked<'c>(&'c dyn Fn());
@@ -213,105 +305,74 @@ fn produce(records: &[u8]) -> Vec<u8> {
     body[..len].to_vec()
 }
 
-/// The events of a message. Where the pieces of a large record end depends on the chunks, so they are joined.
-#[derive(Debug, Default, PartialEq)]
-struct Transcript {
-    events: Vec<String>,
-    content: Vec<u8>,
+/// A message of magic 1 with a value of up to 400 bytes.
+fn legacy_message(rng: &mut Rng) -> Vec<u8> {
+    let value = vec![7; rng.below(400)];
+    let content = [&[1, 0][..], &[0; 8], &[0xff; 4], &(value.len() as u32).to_be_bytes(), &value].concat();
+    [&[0; 8][..], &(content.len() as u32 + 4).to_be_bytes(), &crc32(&content).to_be_bytes(), &content].concat()
 }
 
-impl Transcript {
-    fn add(&mut self, next: Result<Next<'_, EventOf<'_, Produce>>, ReadError>) {
-        let event = match next {
-            Ok(Next::Records(Ok(BatchEvent::Piece { bytes, .. }))) => return self.content.extend(bytes),
-            Ok(Next::Records(Ok(BatchEvent::Record(record)))) => {
-                self.content.extend(record.value.unwrap_or_default());
-                format!("record {} {:?} {}", record.offset, record.key, record.headers.len())
-            }
-            // How much an item needs is known only as far as it has arrived.
-            Ok(Next::Records(Err(ReadError::WindowTooSmall { .. }))) | Err(ReadError::WindowTooSmall { .. }) => {
-                "too large".into()
-            }
-            other => format!("{other:?}"),
-        };
-        self.events.push(event);
+/// A response with two partitions, whose first batch has this codec. Half of the responses are damaged.
+fn any_response(rng: &mut Rng, codec: Codec) -> Vec<u8> {
+    let mut first = [batch(rng, codec), legacy_message(rng), batch(rng, Codec::None)].concat();
+    if rng.one_in(5) {
+        first.truncate(rng.below(first.len()));
     }
-
-    /// Adds an event. After some records, it skips the rest of their batch or their field.
-    fn add_and_skip(&mut self, events: &mut ChunkedEvents<Produce>, next: Next<'_, EventOf<'_, Produce>>) {
-        self.add(Ok(next));
-        if let Next::Records(Ok(BatchEvent::Record(_))) = next {
-            match self.content.len() % 100 {
-                1 => events.skip(),
-                2 => events.skip_batch(),
-                _ => {}
-            }
-        }
+    let message_len = if rng.one_in(8) { rng.below(400) } else { 0 };
+    let mut body = chunks::response(&[&first, &batch(rng, codec)], message_len);
+    if rng.one_in(2) {
+        let most = if rng.one_in(3) { 120 } else { body.len() };
+        let at = rng.below(most);
+        body[at] ^= 1 << rng.below(8);
     }
-
-    fn count(&self, pattern: &str) -> usize {
-        self.events.iter().filter(|event| event.contains(pattern)).count()
-    }
-}
-
-/// Reads a body with `next_with`, through a window that is always filled up.
-fn by_next(mut events: ChunkedEvents<Produce>, mut body: &[u8], window_len: usize) -> Transcript {
-    let (mut buffer, mut memory) = (vec![0; window_len], vec![0; 100_000]);
-    let mut window = Window::new(&mut buffer);
-    let mut decompressor = Decompressor::new(&mut memory, 1 << 20);
-    let mut transcript = Transcript::default();
-    loop {
-        match events.next_with(&mut window, &mut decompressor) {
-            Ok(Next::More) => {
-                let len = std::io::Read::read(&mut body, window.space()).unwrap();
-                window.filled(len);
-            }
-            last @ (Ok(Next::End) | Err(_)) => {
-                transcript.add(last);
-                return transcript;
-            }
-            Ok(next) => transcript.add_and_skip(&mut events, next),
-        }
-    }
-}
-
-fn by_feed(mut events: ChunkedEvents<Produce>, mut body: &[u8], window_len: usize, rng: &mut Rng) -> Transcript {
-    let (mut buffer, mut memory) = (vec![0; window_len], vec![0; 100_000]);
-    let mut window = Window::new(&mut buffer);
-    let mut decompressor = Decompressor::new(&mut memory, 1 << 20);
-    let mut transcript = Transcript::default();
-    let most = [3, 70, 700, 100_000][rng.below(4)];
-    while !body.is_empty() {
-        let piece = body.split_off(..body.len().min(rng.below(most))).unwrap();
-        if let Err(error) = events
-            .feed_with(piece, &mut window, &mut decompressor, |events, next| transcript.add_and_skip(events, next))
-        {
-            transcript.add(Err(error));
-        }
-    }
-    transcript
+    body
 }
 
 #[test]
 fn feeding_gives_the_events_of_next_wherever_the_pieces_end() {
     let mut rng = Rng::new(1);
-    let mut all = Transcript::default();
-    for case in 0..600 {
-        let codec = if rng.one_in(2) { Codec::None } else { CODECS[case % CODECS.len()] };
-        let mut body = produce(&[batch(&mut rng, codec), batch(&mut rng, Codec::None)].concat());
-        if rng.one_in(3) {
-            let most = if rng.one_in(3) { 20 } else { body.len() };
-            body[rng.below(most)] ^= 1 << rng.below(8);
+    for codec in CODECS {
+        let mut entries = Vec::new();
+        for seed in 0..300 {
+            let body = any_response(&mut rng, codec);
+            let window_len = [rng.below(61), 61, 62 + rng.below(300), 62 + rng.below(2000), 20_000][rng.below(5)];
+            let codecs = (!rng.one_in(4)).then_some(100_000);
+            entries.extend(compare_feed_with_next(&body, Setup { window_len, codecs, seed }));
         }
-        let window_len = [0, 5, 61, 300, 2000, 20_000][rng.below(6)];
-        let events = ChunkedEvents::<Produce>::new(body.len(), 9).unwrap();
-        let events = if rng.one_in(2) { events.allow_large_records() } else { events };
-        let expected = by_next(events.clone(), &body, window_len);
-        assert_eq!(by_feed(events, &body, window_len, &mut rng), expected, "case {case}");
-        all.events.extend(expected.events);
+        let count = |is_counted: fn(&Entry) -> bool| entries.iter().filter(|entry| is_counted(entry)).count();
+        let counts = [
+            count(|entry| matches!(entry, Entry::Batch(Seen::Record { .. }))),
+            count(|entry| matches!(entry, Entry::Batch(Seen::Error(_)))),
+            count(|entry| matches!(entry, Entry::Content { part: Some(_), .. })),
+            count(|entry| matches!(entry, Entry::Content { part: None, .. })),
+            count(|entry| matches!(entry, Entry::RecordsTooLarge)),
+            count(|entry| matches!(entry, Entry::StructTooLarge)),
+            count(|entry| matches!(entry, Entry::End)),
+        ];
+        assert!(counts.iter().all(|count| *count > 10), "{codec}: {counts:?}");
     }
-    let counts = ["record ", "LargeRecord", "CrcMismatch", "too large", "Ok(End)"].map(|pattern| all.count(pattern));
-    assert!(counts.iter().all(|count| *count > 30), "{counts:?}");
+}
+
+#[test]
+fn content_is_cut_only_where_a_piece_ends() {
+    let mut buffer = vec![0; 20_000];
+    let mut builder = RecordBatchBuilder::new(&mut buffer, BatchSettings::default()).unwrap();
+    builder.push(&NewRecord { value: Some(&[7; 10_000]), ..Default::default() }).unwrap();
+    let body = produce(builder.finish().unwrap().as_bytes());
+    let events = ChunkedEvents::<Produce>::new(body.len(), 9).unwrap();
+    for mut events in [events.clone().allow_large_records(), events.raw()] {
+        let mut buffer = [0; 64];
+        let mut window = Window::new(&mut buffer);
+        let mut pieces = 0;
+        for piece in body.chunks(8192) {
+            let result = events.feed(piece, &mut window, |_, next| {
+                pieces += usize::from(matches!(next, Next::Bytes { .. } | Next::Records(Ok(BatchEvent::Piece { .. }))));
+            });
+            assert_eq!(result, Ok(()));
+        }
+        // Each of the two partitions spans one cut.
+        assert_eq!(pieces, 4);
+    }
 }
 
 #[test]

@@ -288,7 +288,7 @@ pub enum Seen {
 }
 
 impl Seen {
-    fn record(record: &Record<'_>) -> Self {
+    pub(crate) fn record(record: &Record<'_>) -> Self {
         Seen::Record {
             offset: record.offset,
             timestamp: record.timestamp,

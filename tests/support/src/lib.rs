@@ -18,6 +18,7 @@ pub mod codecs;
 pub mod content;
 #[cfg(feature = "data")]
 pub mod declarations;
+pub mod feeding;
 pub mod java;
 #[cfg(feature = "data")]
 pub mod json;
