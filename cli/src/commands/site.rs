@@ -153,6 +153,7 @@ fn write_index(apis: &[Api], texts: &PageTexts, out: &mut Vec<u8>) -> Result<(),
             output {}
             kbd { "/" }
         }
+        p.gaps role="status" data-text=(gaps(apis)) {}
     };
     let pages: usize = apis.iter().map(|api| api.versions().count()).sum();
     let main = html! {
@@ -186,6 +187,15 @@ fn write_index(apis: &[Api], texts: &PageTexts, out: &mut Vec<u8>) -> Result<(),
         out.write_all(main.0.as_bytes())?;
         texts.write(out)
     })
+}
+
+/// Says what a search of the index cannot find, because most pages lack it.
+fn gaps(apis: &[Api]) -> String {
+    let names: Vec<_> = apis.iter().filter(|api| api.request.api_notes().is_some()).map(|api| api.name).collect();
+    format!(
+        "For an error or a KIP, the list may be incomplete. Only these APIs have tables of errors and versions: {}.",
+        names.join(", ")
+    )
 }
 
 /// The fields of each header version.

@@ -44,8 +44,79 @@ test('the index lists the APIs whose pages have an error, a KIP, a type or a phr
   const loaded = browser.nextLoad();
   await browser.press('Enter');
   await loaded;
-  assert.match((await state()).message, /^ShareFetchRequest /);
-  assert.match((await searchFor('invalid record state')).found, /^1 of /);
+  assert.match((await state()).message, /^ShareFetchResponse /);
+  assert.match((await searchFor('invalid record state')).found, /^\d+ of [1-9]/);
+});
+
+test('the index opens the message that has the match, by Enter and by its links', async () => {
+  const ways = [
+    () => browser.press('Enter'),
+    () => browser.point('.apis .match', 'left'),
+    () => browser.point('.apis tbody tr .versions a:last-child', 'left'),
+  ];
+  for (const [query, expected] of [
+    ['INVALID_RECORD_STATE', /^ShareFetchResponse /],
+    ['AcquisitionLockTimeoutMs', /^ShareFetchResponse /],
+    ['PreferredReadReplica 11', /^FetchResponse /],
+    ['ForgottenTopicsData', /^FetchRequest /],
+    ['OffsetFetchResp', /^OffsetFetchResponse /],
+  ]) {
+    for (const open of ways) {
+      await browser.open(site('index.html'));
+      await searchFor('ThrottleTimeMs');
+      await searchFor(query);
+      const loaded = browser.nextLoad();
+      await open();
+      await loaded;
+      assert.match((await state()).message, expected, query);
+    }
+  }
+  await browser.open(site('index.html'));
+  await searchFor('ThrottleTimeMs');
+  await browser.press('Escape');
+  assert.equal(await browser.run(() => document.querySelectorAll('.apis a[href*="#"]').length), 0);
+});
+
+test('the index says which APIs have tables of errors, unless the search names an API', async () => {
+  const names = apisWith('Errors in ');
+  assert(names.length);
+  for (const width of [390, 1280]) {
+    await browser.resize(width, 720);
+    await browser.open(site('index.html'));
+    for (const query of ['NOT_LEADER_OR_FOLLOWER', 'not leader', 'TOPIC_ALREADY_EXISTS', 'KIP-951']) {
+      const { gaps } = await searchFor(query);
+      const [, listed] = /may be incomplete.*tables of errors.*: (.*)\.$/.exec(gaps) ?? [];
+      assert.deepEqual(listed?.split(', ').sort(), names, query);
+      assert(await isInView('.gaps'), query);
+    }
+    await searchFor('NOT_LEADER_OR_FOLLOWER');
+    assert(await isInView('.apis .match'), 'the notice does not cover the best match');
+    await browser.press('Escape');
+    assert.equal((await state()).gaps, '');
+    for (const query of ['Produce', 'share fetch 1', '12']) assert.equal((await searchFor(query)).gaps, '', query);
+  }
+});
+
+test('the index finds words and numbers with any separator between them', async () => {
+  await browser.open(site('index.html'));
+  for (const [text, ...queries] of [
+    ['KIP-709', 'kip 709', 'kip709', 'KIP_709'],
+    ['float64', 'float 64'],
+    ['SHA-256', 'sha 256', 'sha256'],
+    ['share session', 'share-session', 'share_session'],
+  ]) {
+    const expected = apisWith(text);
+    assert(expected.length, text);
+    for (const query of queries) assert.deepEqual((await listedFor(query)).sort(), expected, query);
+  }
+  assert.deepEqual(await listedFor('thepartitionindex'), [], 'a word of the query is within one word of a text');
+});
+
+test('the index prefers a whole name to a part of a longer one', async () => {
+  await browser.open(site('index.html'));
+  // Produce comes first by its key, and has a LogStartOffset.
+  const listed = await listedFor('StartOffset');
+  assert(listed.indexOf('Produce') > listed.indexOf('DescribeShareGroupOffsets'), listed.join());
 });
 
 test('the index finds every name and description on a page', async () => {

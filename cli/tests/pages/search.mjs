@@ -3,7 +3,20 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SHIFT } from './browser.mjs';
-import { batch, browser, captured, copy, hex, isInView, produce, row, searchFor, site, state } from './support.mjs';
+import {
+  batch,
+  browser,
+  captured,
+  copy,
+  hex,
+  isInView,
+  produce,
+  row,
+  searchFor,
+  site,
+  state,
+  zstd,
+} from './support.mjs';
 
 test('a search counts and visits the matches in records that have no rows, and says what it leaves out', async () => {
   const records = Array.from({ length: 1500 }, (_, i) => ['k', i >= 1000 && i % 5 === 0 ? `Nädel ${i}` : `hay ${i}`]);
@@ -54,6 +67,46 @@ test('a search finds both forms of a topic ID, types, and names in any spelling'
     assert.deepEqual([found !== '0 of 0', selected], [true, expected], query);
   }
   assert.equal((await searchFor('valuenumber')).found, '0 of 0', 'the separators in a value count');
+});
+
+test('a search prefers a whole label to a longer one, wherever the selection is', async () => {
+  await browser.open(zstd());
+  for (const query of ['offset 50', 'offset 12', 'offset 120', 'offset 1']) {
+    assert.equal((await searchFor(query)).title, query);
+  }
+  await browser.press('Enter');
+  assert.equal((await state()).title, 'offset 10', 'Enter still visits the other matches');
+});
+
+test('a search prefers a whole value, and then whole words, also in records that have no rows', async () => {
+  const long = 'x'.repeat(500);
+  const values = ['pump-12', 'pump-1-old', 'pump-1', 'a valve-12', 'a valve-1 b', `${long} fan-12`, `${long} fan-1`];
+  for (const before of [0, 1000]) {
+    for (const isCompressed of [false, true]) {
+      const records = [...Array(before).fill('hay'), ...values].map((value) => ['k', value]);
+      await browser.open(produce(batch(records, { isCompressed })));
+      for (const [query, index] of [
+        ['pump-1', 2],
+        ['valve-1', 4],
+        ['fan-1', 6],
+        ['ump-1', 0],
+      ]) {
+        await searchFor('baseOffset');
+        const { path } = await searchFor(query);
+        assert(path.includes(`Record[${before + index}]`), `${query} after ${before} records: ${path}`);
+      }
+    }
+  }
+});
+
+test('a search of a page finds words and numbers with any separator between them', async () => {
+  await browser.open(site('OffsetFetch-9.html'));
+  const total = async (query) => Number((await searchFor(query)).found.split(' of ')[1]);
+  const expected = await total('KIP-709');
+  assert(expected);
+  for (const query of ['kip 709', 'kip709']) assert.equal(await total(query), expected, query);
+  for (const query of ['(', '[a-', '\\', 'a|b', '.*']) assert(Number.isInteger(await total(query)), query);
+  assert.equal(await total('.*'), 0, 'a query is no regular expression');
 });
 
 test('a search finds the errors, changes and schemas around the trees, and shows them', async () => {

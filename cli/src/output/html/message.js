@@ -177,6 +177,16 @@ class Message {
     if (selections.length) byRow.set(summary, selections.sort(compareRows));
   }
 
+  /** The best `Fit` among the texts in which `find` has found a query. */
+  fitOf({ row, match, isWeak }, query) {
+    const value = splitValue(row.value).value.replace(/^"(.*)"$/s, '$1');
+    const labels = isWeak ? [row.kind, row.about] : [row.name, value];
+    // One more character on each side tells whether the match is part of a longer word.
+    const around = (content) => content.show(match.from - 1, match.to + 1);
+    const contents = match ? Content.allOf(row).filter(({ from, to }) => from <= match.from && match.to <= to) : [];
+    return Math.max(...[...labels, ...contents.map(around)].map((text) => query.fitOf(text)));
+  }
+
   /** The texts in a selection. A match in a summary comes with the text around it. */
   contentsOf(selection) {
     const { row, from, to, match } = selection;

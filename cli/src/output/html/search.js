@@ -24,6 +24,13 @@ function markHits(hits, isHit) {
   }
 }
 
+/** The items that have the highest score. */
+function bestOf(items, scoreOf) {
+  const scores = items.map(scoreOf);
+  const highest = scores.reduce((one, other) => Math.max(one, other), 0);
+  return items.filter((_, i) => scores[i] === highest);
+}
+
 /** Searches all that a page shows: first the fields of all messages, and then the texts around them. */
 class MessageSearch {
   /** Each has the number of a message on the page and a selection in it, or else a passage. */
@@ -42,7 +49,7 @@ class MessageSearch {
 
   /**
    * Marks the rows that match, and selects the first of them from the selection on. It prefers places, above all those in the
-   * current message, and then matches that are not weak.
+   * current message, and then matches that are not weak. Among those, it prefers the ones that fit best.
    */
   find(text) {
     const { messages } = this;
@@ -63,9 +70,12 @@ class MessageSearch {
       ({ selection }) => selection.isPlace,
       ({ selection }) => !selection.isWeak,
     ];
-    const candidates = fields.filter(ranks.find((rank) => fields.some(rank)) ?? Boolean);
+    const preferred = fields.filter(ranks.find((rank) => fields.some(rank)) ?? Boolean);
+    const candidates = fields.length
+      ? bestOf(preferred, ({ number, selection }) => all[number].fitOf(selection, query))
+      : bestOf(this.#hits, (hit) => query.fitOf(hit.text));
     const first = candidates.find((hit) => this.#order(hit) >= 0) ?? candidates[0];
-    return this.#show(first ? fields.indexOf(first) : 0);
+    return this.#show(this.#hits.indexOf(first));
   }
 
   /** Shows the next match or the previous one. If the reader has selected something since, it starts from there. */
@@ -128,43 +138,46 @@ class MessageSearch {
 
 /** Searches the APIs by key, by name, and by the names and descriptions on their pages. */
 class ApiSearch {
-  /** The address of the best match. */
+  /** The link to the best match. */
   #best;
 
   constructor() {
     // `PageTexts` in page_texts.rs writes the groups.
     const groups = JSON.parse(document.querySelector('.data').textContent);
-    this.apis = Array.from(document.querySelectorAll('.apis tbody tr'), (row) => {
+    this.gaps = document.querySelector('.gaps');
+    this.rows = [...document.querySelectorAll('.apis tbody tr')];
+    /** The request and the response of each API. A page shows the request unless its address asks for the response. */
+    this.messages = this.rows.flatMap((row) => {
       const key = row.querySelector('.key').textContent;
       const link = row.querySelector('th a');
-      const name = link.textContent.toLowerCase();
-      // The exact names, and the message that each opens.
-      const hashes = new Map([
-        [key, ''],
-        [name, ''],
-        [`${name}request`, '#request'],
-        [`${name}response`, '#response'],
-      ]);
+      const api = link.textContent.toLowerCase();
       const versions = new Map(Array.from(row.querySelectorAll('.versions a'), (to) => [Number(to.textContent), to]));
       const about = row.querySelector('th p').textContent;
-      const texts = groups.flatMap(([keys, shared]) => (keys.includes(Number(key)) ? shared : []));
-      // The names of fields and types are the texts of one word.
-      const fields = texts.filter((text) => !text.includes(' '));
-      return { row, key, link, name, hashes, versions, about, fields, texts };
+      return ['request', 'response'].map((kind, side) => {
+        const texts = groups.flatMap(([keys, shared]) => (keys[side].includes(Number(key)) ? shared : []));
+        // The names of fields, types and errors are the texts of one word.
+        const fields = texts.filter((text) => !text.includes(' '));
+        return { row, key, link, api, name: api + kind, hash: side ? kind : '', versions, about, fields, texts };
+      });
     });
   }
 
-  /** Shows the APIs that match, the best ones first. */
+  /** Shows the APIs that match, the best ones first. The links of each API lead to its message that matches best. */
   find(text) {
     const found = this.#interpret(text).find((matches) => matches.length) ?? [];
-    const rows = new Set(found.map(({ row }) => row));
-    for (const { row } of this.apis) row.hidden = !rows.has(row);
-    document.querySelector('.apis tbody').prepend(...rows);
+    const hashes = new Map();
+    for (const { row, hash } of found) if (!hashes.has(row)) hashes.set(row, hash);
+    for (const row of this.rows) {
+      row.hidden = !hashes.has(row);
+      for (const link of row.querySelectorAll('a')) link.hash = hashes.get(row) ?? '';
+    }
+    document.querySelector('.apis tbody').prepend(...hashes.keys());
     const [best] = found;
     document.querySelector('.match')?.classList.remove('match');
     if (text) best?.link.classList.add('match');
-    this.#best = best?.address;
-    return count(rows.size, 'API');
+    this.#best = best?.link;
+    this.gaps.textContent = best?.isNamed ? '' : this.gaps.dataset.text;
+    return count(hashes.size, 'API');
   }
 
   /**
@@ -172,19 +185,24 @@ class ApiSearch {
    * in `Fetch 12` and `TopicId 13`, or a part of the text as in `KIP-709`.
    */
   #interpret(text) {
-    const byKey = (api) => api.key === text;
-    const byExactName = (api, query) => api.hashes.has(query.name);
-    const byName = (api, query) => query.isInWords(`${api.name}request,${api.name}response`);
-    const byExactField = (api, query) => api.fields.some((field) => keyOf(field) === query.name);
-    const byField = (api, query) => api.fields.some((field) => query.isInWords(field));
-    const byAbout = (api, query) => query.isInWords(api.about);
-    const byText = (api, query) => api.texts.some((other) => query.isInWords(other));
-    const asText = this.#rank([byExactName, byName, byField, byAbout, byText], text);
+    const byKey = ({ key }) => key === text;
+    const byExactName = ({ key, api, name }, query) => [key, api, name].includes(query.name);
+    const byName = ({ name }, query) => query.isInWords(name);
+    const byExactField = ({ fields }, query) => fields.some((field) => query.fitOf(field) === Fit.WHOLE);
+    const byField = ({ fields }, query) => fields.some((field) => query.isInWords(field));
+    const byAbout = ({ about }, query) => query.isInWords(about);
+    const byWords = ({ texts }, query) => texts.some((other) => query.fitOf(other) === Fit.WORDS);
+    const byText = ({ texts }, query) => texts.some((other) => query.isInWords(other));
+    const asName = (matches) => matches.map((match) => ({ ...match, isNamed: true }));
+    const asText = [
+      ...asName(this.#rank([byExactName, byName], text)),
+      ...this.#rank([byExactField, byField, byAbout, byWords, byText], text),
+    ];
     const [, words, version] = /^(.*?)[\s_-]*(?:v|version)? ?(\d+)$/i.exec(text) ?? [];
     if (!version) return [asText];
     return [
-      this.#rank([byKey], text),
-      this.#rank([byExactName, byName], words, version),
+      asName(this.#rank([byKey], text)),
+      asName(this.#rank([byExactName, byName], words, version)),
       asText,
       this.#rank([byExactField], words, version),
     ];
@@ -193,21 +211,18 @@ class ApiSearch {
   /** The matches of each test in turn. They link to the version if one is given, and otherwise to the newest. */
   #rank(tests, text, version) {
     const query = new Query(text);
-    const linkOf = (api) => (version ? api.versions.get(Number(version)) : api.link);
-    const apis = tests.flatMap((test) => this.apis.filter((api) => linkOf(api) && test(api, query)));
-    return apis.map((api) => {
-      const link = linkOf(api);
-      return { row: api.row, link, address: link.href + (api.hashes.get(query.name) ?? '') };
-    });
+    const linkOf = (message) => (version ? message.versions.get(Number(version)) : message.link);
+    const found = tests.flatMap((test) => this.messages.filter((message) => linkOf(message) && test(message, query)));
+    return found.map((message) => ({ row: message.row, link: linkOf(message), hash: message.hash }));
   }
 
   /** Opens the best match. */
   enter() {
-    if (this.#best) location.assign(this.#best);
-    return count(this.apis.filter(({ row }) => !row.hidden).length, 'API');
+    if (this.#best) location.assign(this.#best.href);
+    return count(this.rows.filter((row) => !row.hidden).length, 'API');
   }
 
   leave() {
-    this.apis[0].link.focus({ preventScroll: true });
+    this.messages[0].link.focus({ preventScroll: true });
   }
 }
