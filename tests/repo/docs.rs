@@ -24,6 +24,29 @@ fn links_resolve() {
 }
 
 #[test]
+fn the_readme_links_only_to_files_of_the_package() {
+    for link in Page::read("README.md".as_ref()).links.iter().filter(|link| !link.contains("://")) {
+        let (path, _anchor) = link.split_once('#').unwrap_or((link, ""));
+        assert!(path.is_empty() || is_packaged(path.as_ref()), "the library's package lacks {path}");
+    }
+}
+
+/// At 1,280 pixels, the reference cuts off longer lines.
+#[test]
+fn the_code_on_the_front_pages_fits_into_96_columns() {
+    let source = read("src/lib.rs");
+    let comments = source.lines().filter_map(|line| line.strip_prefix("//!"));
+    let reference: String = comments.flat_map(|line| [line.strip_prefix(' ').unwrap_or(line), "\n"]).collect();
+    for page in [read("README.md"), reference] {
+        let code = page.split("```").skip(1).step_by(2).flat_map(str::lines);
+        let shown: Vec<_> = code.filter(|line| !line.starts_with("# ")).collect();
+        assert!(shown.iter().any(|line| line.contains("decode_response")));
+        let too_long: Vec<_> = shown.iter().filter(|line| line.chars().count() > 96).collect();
+        assert!(too_long.is_empty(), "these lines are too long: {too_long:#?}");
+    }
+}
+
+#[test]
 fn every_page_is_in_the_index() {
     let index = Path::new("docs/README.md");
     let listed: Vec<_> = Page::read(index).links.iter().map(|link| index.with_file_name(link)).collect();
@@ -108,6 +131,16 @@ fn dead_links_are_found() {
 }
 
 #[test]
+fn files_outside_the_package_are_found() {
+    for path in ["SECURITY.md", "docs/client/tls.md", "examples/offset_fetch/main.rs"] {
+        assert!(is_packaged(path.as_ref()), "{path}");
+    }
+    for path in ["deny.toml", "firmware/README.md", "examples/share_fetch", "examples/share_fetch/src/work.rs"] {
+        assert!(!is_packaged(path.as_ref()), "{path}");
+    }
+}
+
+#[test]
 fn pages_are_parsed() {
     let page = Page::parse("# A, `b_c`\n# A, `b_c`\n![](a) [x][y] `[no](no)`\n## Manual\n[b](b)\n\n|[c](c)|\n|-|\n");
     assert_eq!(Vec::from_iter(page.anchors), ["a-b_c", "a-b_c-1", "manual"]);
@@ -182,6 +215,16 @@ fn resolves(from: &Path, link: &str) -> bool {
     // On Windows, `/` is a relative path, because it names no drive.
     let exists = !target.has_root() && project(&target).exists();
     exists && (anchor.is_empty() || is_page(&target) && Page::read(&target).anchors.contains(anchor))
+}
+
+/// Whether the library's package has a file. Cargo leaves out the folder of another package, even if `include` covers it.
+fn is_packaged(path: &Path) -> bool {
+    let manifest = read("Cargo.toml");
+    let (_, rest) = manifest.split_once("\ninclude = [").unwrap();
+    let (include, _) = rest.split_once(']').unwrap();
+    let places: Vec<_> = path.ancestors().filter(|place| !place.as_os_str().is_empty()).collect();
+    let is_included = places.iter().any(|place| include.contains(&format!("\"/{}\"", place.display())));
+    is_included && !places.iter().any(|place| project(place.join("Cargo.toml")).exists())
 }
 
 /// The paths of Markdown files in a text, without URLs and globs. A leading `/` or `$variable/` is taken for the root.
