@@ -33,7 +33,7 @@ impl<F: Fn(Option<Str<'_>>, JobCounts)> JobCounter for F {
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct JobCounts {
-    /// The jobs that members have acquired.
+    /// The jobs that members have acquired, except those that the broker drops from a [throttled](crate::relay::Report::Throttled) response.
     pub acquired: u64,
     /// The jobs that members have asked to accept, release or reject, whether the broker has confirmed that or not.
     pub acknowledged: u64,
@@ -61,8 +61,7 @@ impl JobCounts {
     /// - if the response has an error for the request, or for the acknowledgements of any partition;
     /// - if the request or the response is [missed](Self::missed_messages), or the relay had no [room](super::JobMemory) for the request.
     ///
-    /// This is negative for counts that confirm earlier acknowledgements, so it adds up like the fields. It is never negative for the sum
-    /// of all counts of a group.
+    /// Call this on a group's sum, where it is never negative. A single increment that only confirms jobs gives a negative number.
     #[must_use]
     #[inline]
     pub const fn in_doubt(&self) -> i64 {
