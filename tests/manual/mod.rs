@@ -32,6 +32,7 @@ macro_rules! program {
 mod offset_fetch;
 mod servers;
 mod share_fetch;
+mod taps;
 
 /// Takes the lines that this thread has printed.
 fn printed() -> Vec<String> {
