@@ -194,7 +194,7 @@ impl RecordNumbers {
     pub(super) const MAX_SIZE: usize = 5 + 1 + 10 + 5;
 
     /// Reads the numbers after the length. After an error, `rest` begins with the invalid bytes.
-    #[cfg_attr(not(kafka_view_small), inline(always))]
+    #[cfg_attr(not(any(kafka_view_small, debug_assertions)), inline(always))]
     pub(super) fn read(rest: &mut &[u8], base: &Base) -> Result<Self, Kind> {
         let (&attributes, tail) = rest.split_first().ok_or(Kind::Incomplete)?;
         *rest = tail;

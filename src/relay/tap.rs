@@ -126,7 +126,7 @@ impl<T: Tap + ?Sized> Tap for &mut T {
 /// the [`number`](Self::number) of its request. No two requests in flight have the same number.
 ///
 /// The numbers count from 0 to 32,767, and then repeat. They restart at 0 on each connection, and a request may never get its response
-/// if the connection ends. So forget the numbers that you keep in [`Tap::reset`].
+/// if the connection ends. So in [`Tap::reset`], forget the numbers that you have stored.
 #[derive(Clone, Copy)]
 #[non_exhaustive]
 pub struct MessageHead<'a> {

@@ -306,7 +306,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Same as [`long_length`](Self::long_length). The length of a records field usually takes two or three bytes.
+    /// Same as [`long_length`](Self::long_length). It inlines numbers of up to three bytes, such as the length of a records field.
     #[inline(always)]
     pub(crate) fn records_length(&mut self, nullable: bool) -> Option<usize> {
         if self.flexible {

@@ -189,7 +189,7 @@ fn write_index(apis: &[Api], texts: &PageTexts, out: &mut Vec<u8>) -> Result<(),
     })
 }
 
-/// Says what a search of the index cannot find, because most pages lack it.
+/// The notice that only some APIs have tables of errors and versions, so a search can miss the others.
 fn gaps(apis: &[Api]) -> String {
     let names: Vec<_> = apis.iter().filter(|api| api.request.api_notes().is_some()).map(|api| api.name).collect();
     format!(

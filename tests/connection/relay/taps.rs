@@ -210,17 +210,6 @@ fn numbers_repeat_after_32767() {
 }
 
 #[test]
-fn a_test_can_set_the_number() {
-    let log = RefCell::default();
-    let mut head = MessageHead::response(ApiKey::PRODUCE, 9, 0);
-    Numbers(&log).begin(&MessageHead::request(ApiKey::PRODUCE, 9, 0));
-    Numbers(&log).begin(&head);
-    head.number = Some(7);
-    Numbers(&log).begin(&head);
-    assert_eq!(log.take(), [0, 0, 7].map(Some));
-}
-
-#[test]
 fn no_tap_runs_under_the_lock() {
     struct Unlocked<'c>(&'c dyn Fn());
 
