@@ -1,4 +1,4 @@
-//! The tap for Fetch responses counts what a consumer gets, whatever else the broker sends.
+//! The manual's taps count only what is whole and meant for the application.
 
 use crate::records::share::encode;
 use kafka_view::messages::control_record::EndTxnMarker;
@@ -99,5 +99,39 @@ mod delivered {
         let mut log = log();
         *log[6].last_mut().unwrap() ^= 1;
         assert_eq!(count(&log.concat()), (21 + 23, 2));
+    }
+}
+
+mod meter {
+    use super::{batch, encode};
+    use kafka_view::ApiKey;
+    use kafka_view::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
+    use kafka_view::records::crc32c;
+
+    program!("meter.rs" in "docs/taps.md");
+
+    #[test]
+    fn adds_nothing_of_a_batch_with_an_error_and_a_matching_checksum() {
+        main().unwrap();
+        // The batch claims three records, but has two.
+        let mut short = batch(0, 7, 2, None);
+        short[60] = 3;
+        let crc = crc32c(&short[21..]);
+        short[17..21].copy_from_slice(&crc.to_be_bytes());
+        let batches = [short, batch(0, 7, 1, None)];
+        let partitions = [0, 1].map(|index| PartitionProduceData {
+            index,
+            records: Some(batches[index as usize].as_slice().into()),
+            ..Default::default()
+        });
+        let topics =
+            [TopicProduceData { name: "jobs".into(), partition_data: (&partitions).into(), ..Default::default() }];
+        let body = encode(&ProduceRequest::new(&topics), 9);
+
+        let mut buffer = [0; 128];
+        let mut meter = Meter::new(&mut buffer);
+        meter.begin(&MessageHead::request(ApiKey::PRODUCE, 9, body.len()));
+        meter.read(&body);
+        assert_eq!((meter.bytes, meter.errors), (3, 1));
     }
 }

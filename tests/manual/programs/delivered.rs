@@ -33,11 +33,13 @@ impl Tap for Delivered<'_> {
                 let is_open = |&(id, first): &(i64, i64)| id == batch.producer_id() && first <= batch.last_offset();
                 let is_aborted = batch.is_transactional() && self.aborted.iter().any(is_open);
                 self.unverified = 0;
-                match batch.records_count() {
-                    _ if batch.is_control() => self.aborted.retain(|transaction| !is_open(transaction)),
-                    _ if is_aborted => {}
-                    Some(count) => self.unverified = count.into(),
-                    None => self.errors += 1, // the formats before magic 2 have no count
+                if batch.is_control() {
+                    self.aborted.retain(|transaction| !is_open(transaction));
+                } else if !is_aborted {
+                    match batch.records_count() {
+                        Some(count) => self.unverified = count.into(),
+                        None => self.errors += 1, // the formats before magic 2 have no count
+                    }
                 }
             }
             Next::Records(Ok(BatchEvent::End)) => self.records += self.unverified,

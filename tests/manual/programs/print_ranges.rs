@@ -5,11 +5,16 @@ const BUFFER_SIZE: usize = 64 << 10; // what a real program receives into
 
 fn main() -> Result<(), kafka_view::DecodeError> {
     let received = include_bytes!("share-fetch-response.bin");
-    let (content, _rest) = frame::split(received, FrameKind::Response, BUFFER_SIZE - frame::PREFIX)?;
-    let response: ShareFetchResponseView<'_> = frame::decode_response::<ShareFetchRequest>(content, 1)?.1;
+    let limit = BUFFER_SIZE - frame::PREFIX;
+    let (content, _rest) = frame::split(received, FrameKind::Response, limit)?;
+    let response: ShareFetchResponseView<'_> =
+        frame::decode_response::<ShareFetchRequest>(content, 1)?.1;
     for partition in response.responses.iter().flat_map(|topic| topic.partitions) {
         for range in partition.acquired_records {
-            println!("partition {}: offsets {} to {}", partition.partition_index, range.first_offset, range.last_offset);
+            println!(
+                "partition {}: offsets {} to {}",
+                partition.partition_index, range.first_offset, range.last_offset
+            );
         }
     }
     Ok(())

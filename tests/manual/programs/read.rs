@@ -4,14 +4,20 @@ use kafka_view::{compression::Decompressor, messages::share_fetch::ShareFetchReq
 
 const BUFFER_SIZE: usize = 64 << 10;
 
-/// `fetch` sends a request, and receives as much of the response as fits. It returns that length, or `None` to finish.
-fn consume(mut fetch: impl FnMut(&mut [u8]) -> Option<usize>, version: i16) -> Result<(), ShareError> {
+/// `fetch` sends a request of this `version`, and receives as much of the response as fits.
+/// It returns that length, or `None` to finish.
+fn consume(
+    mut fetch: impl FnMut(&mut [u8]) -> Option<usize>,
+    version: i16,
+) -> Result<(), ShareError> {
     let mut buffer = [0; BUFFER_SIZE];
     let mut memory = [0; 320 << 10];
-    let mut decompressor = Decompressor::new(&mut memory, 64 << 20); // limits a decompressed batch, and costs no memory
+    // 64 MiB limits a decompressed batch, and costs no memory.
+    let mut decompressor = Decompressor::new(&mut memory, 64 << 20);
     while let Some(len) = fetch(&mut buffer) {
         match read(&buffer[..len], version, &mut decompressor) {
-            Err(error) if error.is_configuration() => return Err(error), // fetching again would lose jobs
+            // Fetching again would lose jobs.
+            Err(error) if error.is_configuration() => return Err(error),
             Err(error) => eprintln!("{error}"),
             Ok(()) => {}
         }
@@ -19,10 +25,16 @@ fn consume(mut fetch: impl FnMut(&mut [u8]) -> Option<usize>, version: i16) -> R
     Ok(())
 }
 
-fn read(received: &[u8], version: i16, decompressor: &mut Decompressor<'_>) -> Result<(), ShareError> {
-    let (content, _rest) = frame::split(received, FrameKind::Response, BUFFER_SIZE - frame::PREFIX)?;
-    let (_correlation_id, response) = frame::decode_response::<ShareFetchRequest>(content, version)?;
-    let mut delivery = ShareDelivery::<32>::new(&response, decompressor); // holds 32 acknowledgement ranges
+fn read(
+    received: &[u8],
+    version: i16,
+    decompressor: &mut Decompressor<'_>,
+) -> Result<(), ShareError> {
+    let limit = BUFFER_SIZE - frame::PREFIX;
+    let (content, _rest) = frame::split(received, FrameKind::Response, limit)?;
+    let (_, response) = frame::decode_response::<ShareFetchRequest>(content, version)?;
+    // Holds 32 acknowledgement ranges.
+    let mut delivery = ShareDelivery::<32>::new(&response, decompressor);
     while let Some((topic_id, partition, step)) = delivery.next_step()? {
         match step {
             Step::Process(record) => {
