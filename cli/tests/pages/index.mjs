@@ -116,6 +116,7 @@ test('the index prefers a whole name to a part of a longer one', async () => {
   await browser.open(site('index.html'));
   // Produce comes first by its key, and has a LogStartOffset.
   const listed = await listedFor('StartOffset');
+  assert(listed.includes('DescribeShareGroupOffsets'), listed.join());
   assert(listed.indexOf('Produce') > listed.indexOf('DescribeShareGroupOffsets'), listed.join());
 });
 

@@ -3,7 +3,7 @@
 /** Removes the separators between words, so that `delivery_count`, `delivery count` and `DeliveryCount` are one name. */
 const joinWords = (text) => text.replace(/(?<=[a-z])[\s_-]+(?=[a-z])/g, '');
 
-/** How well a text fits a query that it contains. `offset 12` is a part of `offset 120`, and words of `at offset 12`. */
+/** How well a text fits a query. `offset 12` is a PART of `offset 120`, WORDS of `at offset 12`, and the WHOLE of `offset 12`. */
 const Fit = { PART: 0, WORDS: 1, WHOLE: 2 };
 
 /** A character that continues a word or a number. An ellipsis may have cut one off. */
