@@ -153,7 +153,7 @@
 //!
 //! Stop if a response does not fit, because reconnecting would use up its records' deliveries. **So limit a frame to the size of
 //! your buffer, less the four bytes of its length.** A larger response then fails with `FrameTooLarge`, which is a configuration error, and
-//! states the response's length. With the feature `embedded-io`:
+//! states the response's length. With the feature `embedded-io`, and version 0.7 of the crate of that name:
 //!
 //! ```rust
 //! # #[cfg(feature = "embedded-io")]

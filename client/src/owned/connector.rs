@@ -56,6 +56,8 @@ impl Client {
 impl Client<Tokio> {
     /// Makes the async clients connect through your own code, for a tunnel or another TLS library.
     ///
+    /// This example needs the crate `tokio`.
+    ///
     /// ```no_run
     /// let client = kafka_view_client::Client::new("kafka-1:9092").tokio().connector(|host, port| async move {
     ///     let stream = tokio::net::TcpStream::connect((host, port)).await?;

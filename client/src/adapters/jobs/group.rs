@@ -23,7 +23,7 @@ impl<N: Network> GroupConsumer<'_, N> {
     ///
     /// `start` copies what it needs from a record, and returns the job. Each partition runs one job at a time, in the order of its
     /// records, and the partitions take turns. Once `stop` is ready, this method waits for the running jobs, commits, and returns.
-    /// Then [`close`](Self::close) the consumer.
+    /// Then [`close`](Self::close) the consumer. This example needs the crate `tokio`.
     ///
     /// ```no_run
     /// # use kafka_view_client::adapters::{GroupConsumer, TokioNetwork};
