@@ -171,9 +171,9 @@ impl<'m> Brokers<'m> {
         self.leader_count().max(1) < max_sockets
     }
 
-    /// Whether the client can be connected to more than `count` leaders at once.
+    /// Whether the client can be connected to more than `count` leaders of its own partitions at once.
     pub fn can_connect_to_more_leaders_than(&self, count: usize) -> bool {
-        // The leaders are counted last, because that takes a pass over the partitions for each broker.
+        // The leaders are counted last, because that takes a lookup for each broker.
         count < self.sockets.max_sockets().min(self.nodes.len()) && count < self.leader_count()
     }
 
