@@ -14,7 +14,8 @@
 //!         Ok(CommittedOffset { partition_index, offset, .. }) => match offset {
 //!             Ok(Some(offset)) => println!("partition {partition_index} resumes at {offset}"),
 //!             Ok(None) => println!("partition {partition_index} has no offset"),
-//!             Err(error) => eprintln!("{error}"), // an offset may exist, so do not reset the position
+//!             // An offset may exist, so do not reset the position.
+//!             Err(error) => eprintln!("{error}"),
 //!         },
 //!         Err(error) => eprintln!("{error}"), // the request or one group has failed
 //!     }
