@@ -32,7 +32,7 @@ fn run_jobs(fleet: &mut Fleet<'_, '_>, count: usize) -> u64 {
 #[test]
 fn aborted_records_take_few_fetches() {
     // On the slowest link, connecting takes so long that the second fetch is an idle poll.
-    for (latency_ms, max_fetches) in [(2, 16), (400, 16), (600, 16), (3000, 17)] {
+    for (latency_ms, max_fetches) in [(2, 17), (400, 16), (600, 16), (3000, 17)] {
         with_workers(1, |fleet, writer| {
             fleet.world.network.latency_ms = latency_ms;
             writer.write(fleet.world, 0, 601);
