@@ -107,7 +107,7 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
 
     /// Same as [`recv`](Self::recv), but returns `None` after the timeout, even during an outage (see `last_error`).
     ///
-    /// A new consumer asks one broker at a time, so a short timeout can pass although another broker has a backlog.
+    /// A new consumer asks the brokers in turn, so a short timeout can pass although one of them has a backlog.
     ///
     /// # Errors
     ///
