@@ -31,8 +31,8 @@ pub struct ShareConfig<'a> {
     /// take, and to the delivery counts. A job is your work on one record. With ShareFetch 1, a broker can exceed the limit by many batches. Default: 64 on
     /// microcontrollers, and [`ADAPTIVE_MAX_RECORDS`](Self::ADAPTIVE_MAX_RECORDS) on hosts. Every other value is a fixed limit.
     ///
-    /// A new consumer asks the brokers in turn for one record each, until it has sent two fetches per leader. Its first fetch from
-    /// each broker waits up to 100 ms, whatever `max_wait_ms` is.
+    /// A new consumer asks the brokers in turn, until it has sent two fetches per leader. It asks each for one record, or in `serve` for
+    /// that broker's share of the free slots. Its first fetch from each broker waits up to 100 ms, whatever `max_wait_ms` is.
     ///
     /// With 1, the consumer always asks one broker at a time, and gets one record per round trip. That suits short-lived workers that
     /// wait together for bursts of jobs.
