@@ -143,10 +143,10 @@ fn an_outage_of_the_cluster_does_not_hide_behind_the_slowdown() {
     }
 }
 
-/// Each worker closes early in its sixth fetch, which is the first one that reaches the last partition of its session.
+/// A fixed order of partitions would lose jobs only if the workers close at certain points, which depend on the sizes of their first fetches.
 #[test]
 fn short_lived_workers_do_not_all_prefetch_from_the_same_partition() {
-    for jobs in 32..36 {
+    for jobs in 13..20 {
         let mut world = world(1, 6);
         let mut workshop = Workshop::new(&mut world);
         workshop.add_jobs(60, 10);
